@@ -3,6 +3,7 @@
  * exactly once, by a client or from a buffer at the end. Values of withdrawn sends are nowhere.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { Random } from "../../tools/random.js";
 import { TestCluster } from "./harness.js";
 import { agreedHash } from "./replicas.js";
 import { gauge } from "./vitals.js";
@@ -35,17 +36,18 @@ test("every value is in exactly one place", async () => {
   let left = operations;
 
   const client = async (number: number) => {
+    const random = new Random(number);
     while (left-- > 0) {
       const node = cluster.ids[(number + left) % cluster.ids.length] ?? "";
-      const pick = () => chans[Math.floor(Math.random() * chanCount)] ?? "";
+      const pick = () => chans[random.below(chanCount)] ?? "";
       const value = `${number}-${left}`;
       const cases = [
         { Op: 2, Chan: pick(), Data: value },
         { Op: 1, Chan: pick() },
         { Op: 1, Chan: pick() },
       ];
-      const some = [cases.slice(0, 1), cases.slice(1, 2), cases][Math.floor(Math.random() * 3)] ?? cases;
-      const wait = Math.random() < 0.5 ? 0 : 1;
+      const some = [cases.slice(0, 1), cases.slice(1, 2), cases][random.below(3)] ?? cases;
+      const wait = random.below(2);
       const { status, body } = await cluster.call<Result>(`/select?wait=${wait}`, {
         method: "POST",
         body: { Cases: some },

@@ -1,5 +1,5 @@
 /**
- * Runs storms of random faults for a range of seeds.
+ * Runs storms of random faults for a list of seeds.
  */
 import { expect } from "vitest";
 import { Storm } from "./storm.js";
@@ -14,10 +14,9 @@ export function runStorm(seed: number): StormCluster {
   return storm.cluster;
 }
 
-export function checkStorms(first: number, last: number): void {
-  const seeds = last - first + 1;
+export function checkStorms(seeds: readonly number[]): void {
   const sums = { committed: 0, leaders: 0, reads: 0, changes: 0, installs: 0, repairs: 0, handOvers: 0 };
-  for (let seed = first; seed <= last; seed += 1) {
+  for (const seed of seeds) {
     try {
       const { counts: some, committed, leaders } = runStorm(seed);
       const counts = { ...some, committed, leaders: leaders.size };
@@ -27,11 +26,11 @@ export function checkStorms(first: number, last: number): void {
     }
   }
   // The test is only worth something if the clusters made progress despite the faults.
-  expect(sums.committed).toBeGreaterThan(20 * seeds);
-  expect(sums.leaders).toBeGreaterThan(2 * seeds);
-  expect(sums.reads).toBeGreaterThan(2 * seeds);
-  expect(sums.changes).toBeGreaterThan(seeds);
-  expect(sums.installs).toBeGreaterThan(seeds);
-  expect(sums.handOvers).toBeGreaterThan(seeds);
-  expect(sums.repairs).toBeGreaterThan(seeds / 10);
+  expect(sums.committed).toBeGreaterThan(20 * seeds.length);
+  expect(sums.leaders).toBeGreaterThan(2 * seeds.length);
+  expect(sums.reads).toBeGreaterThan(2 * seeds.length);
+  expect(sums.changes).toBeGreaterThan(seeds.length);
+  expect(sums.installs).toBeGreaterThan(seeds.length);
+  expect(sums.handOvers).toBeGreaterThan(seeds.length);
+  expect(sums.repairs).toBeGreaterThan(seeds.length / 10);
 }

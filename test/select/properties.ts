@@ -2,6 +2,7 @@
  * The tests of the engine with random commands, for a range of seeds.
  */
 import { expect, test } from "vitest";
+import { seedsFrom } from "../seeds.js";
 import { checkFuzzed } from "./fuzz.js";
 import { checkGroups } from "./groups.js";
 import { describe as describeFailure, runSteps, shrink, stepsOf } from "./run.js";
@@ -17,8 +18,9 @@ export function testProperties(seeds: { readonly model: Seeds; readonly fuzz: Se
 }
 
 function testSeeds(rule: string, [first, last]: Seeds, check: (seed: number) => void): void {
-  test(`${rule}, seeds ${first} to ${last}`, { timeout: 3_600_000 }, () => {
-    for (let seed = first; seed <= last; seed += 1) check(seed);
+  const seeds = seedsFrom(first, last);
+  test(`${rule}, seeds ${seeds[0]} to ${seeds.at(-1)}`, { timeout: 3_600_000 }, () => {
+    for (const seed of seeds) check(seed);
   });
 }
 

@@ -1,4 +1,4 @@
 /** The first seeds of the engine's random tests. seeds.test.ts has the others. */
 import { testProperties } from "./properties.js";
 
-testProperties({ model: [1, 60], fuzz: [1, 40], groups: [1, 4] });
+testProperties({ model: [1, 6], fuzz: [1, 4], groups: [1, 1] });

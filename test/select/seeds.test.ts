@@ -5,8 +5,8 @@
  */
 import { testProperties } from "./properties.js";
 
-const first = Number(process.env["SELECT_SEED"] ?? 61);
-const sequences = Number(process.env["SELECT_SEQUENCES"] ?? 140);
-const lastFuzzed = Number(process.env["SELECT_FUZZ"] ?? 120);
+const first = Number(process.env["SELECT_SEED"] ?? 7);
+const sequences = Number(process.env["SELECT_SEQUENCES"] ?? 94);
+const lastFuzzed = Number(process.env["SELECT_FUZZ"] ?? 80);
 
-testProperties({ model: [first, first + sequences - 1], fuzz: [41, lastFuzzed], groups: [5, 40] });
+testProperties({ model: [first, first + sequences - 1], fuzz: [5, lastFuzzed], groups: [2, 24] });

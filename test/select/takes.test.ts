@@ -3,6 +3,7 @@
  * `TAKE_SEEDS` sets how many seeds run.
  */
 import { expect, test } from "vitest";
+import { seedsFrom } from "../seeds.js";
 import { dueOf } from "../../select/keys.js";
 import { poolId } from "../../select/limits/types.js";
 import type { Bound, Need, State, Take } from "../../select/types.js";
@@ -10,7 +11,7 @@ import { Random } from "../../tools/random.js";
 import { fromRaw } from "./print.js";
 import { Session } from "./session.js";
 
-const seeds = Array.from({ length: Number(process.env["TAKE_SEEDS"] ?? 4) }, (_, at) => at + 1);
+const seeds = seedsFrom(1, Number(process.env["TAKE_SEEDS"] ?? 4));
 const limits = { slots: "3", tenant: "2", latest: "1", rate: "4/1s", tenantRate: "2/2s" };
 const mixes = [["slots"], ["tenant"], ["latest"], ["rate"], ["slots", "tenant"], ["rate", "tenant", "slots"]];
 mixes.push(["tenantRate", "slots"], ["latest", "rate"], ["latest", "tenant"]);

@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import { drawConfig } from "../../tools/sim/config.js";
 import { simulate } from "../../tools/sim/simulation.js";
+import { seedsFrom } from "../seeds.js";
 
-test.for([1, 2])("seed %i breaks no invariant", async (seed) => {
+test.for(seedsFrom(1, 2))("seed %i breaks no invariant", async (seed) => {
   const { violation } = await simulate(drawConfig(seed));
   expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
 });

@@ -4,15 +4,11 @@
 import { expect, test } from "vitest";
 import { drawConfig } from "../../tools/sim/config.js";
 import { simulate } from "../../tools/sim/simulation.js";
+import { seedsFrom } from "../seeds.js";
 
-const firstSeed = 3;
-const seeds = 10;
-
-test(`${seeds} seeds break no invariant`, async () => {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
-    const { violation } = await simulate(drawConfig(seed));
-    expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
-  }
+test.for(seedsFrom(3, 12))("seed %i breaks no invariant", async (seed) => {
+  const { violation } = await simulate(drawConfig(seed));
+  expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
 });
 
 test("the same seed gives the same run", async () => {

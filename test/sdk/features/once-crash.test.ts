@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, implement, process, type ProcessContext, type StepContext } from "../../../sdk/sdk.js";
 import { chanceOf } from "../../../testkit/plan.js";
+import { seedsFrom } from "../../seeds.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: "app", attemptsMax: 100 });
@@ -15,7 +16,7 @@ const once = { retry: { attempts: 1 } };
 const order = ["coupon", "reserve", "charge", "notify", "ship"];
 const everyMs = 10_000;
 const rounds = 50;
-const seeds = Array.from({ length: Number(env["ONCE_SEEDS"] ?? 3) }, (_, at) => at + 1);
+const seeds = seedsFrom(1, Number(env["ONCE_SEEDS"] ?? 3));
 
 /** Unlike `advance`, it does not wait for steps: they take virtual time here. */
 async function pass(ms: number): Promise<void> {

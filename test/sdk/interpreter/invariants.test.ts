@@ -8,13 +8,14 @@ import { isOver, type Run } from "../../../sdk/interpreter/run.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { World, type Happening } from "./world.js";
 import { letterOf } from "../../../protocol/run.js";
+import { seedsFrom } from "../../seeds.js";
 
 const seeds = 200;
 const movesMax = 2000;
 
 test(`the invariants hold for ${seeds} seeds`, () => {
   const seen = new Set<string>();
-  for (let seed = 0; seed < seeds; seed++) {
+  for (const seed of seedsFrom(0, seeds - 1)) {
     try {
       new Trial(seed, seen).run();
     } catch (cause) {

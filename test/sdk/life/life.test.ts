@@ -1,18 +1,17 @@
 /**
- * The model test of runs (docs/internals/simulation.md). `LIFE_SEED` sets the first seed, and `LIFE_SEEDS` how many run. Without
- * `LIFE_SEEDS` it plays only a short part, to keep `npm test` quick.
+ * The model test of runs (docs/internals/simulation.md). `LIFE_SEED` sets the first seed, and `LIFE_SEEDS` how many run.
  */
 import { expect, test } from "vitest";
+import { seedsFrom } from "../../seeds.js";
 import { drawActions, drawSetting } from "./draw.js";
 import { pinned } from "./pinned.js";
 import { play, replay } from "./play.js";
 import { reportOf } from "./report.js";
 import { shrink } from "./shrink.js";
 
-const { LIFE_SEED = "1", LIFE_SEEDS } = process.env;
-const isQuick = LIFE_SEEDS === undefined;
-const seeds = Array.from({ length: Number(LIFE_SEEDS ?? 1) }, (_, at) => Number(LIFE_SEED) + at);
-const actionsMax = isQuick ? 40 : 150;
+const { LIFE_SEED = "1", LIFE_SEEDS = "24" } = process.env;
+const seeds = seedsFrom(Number(LIFE_SEED), Number(LIFE_SEED) + Number(LIFE_SEEDS) - 1);
+const actionsMax = 150;
 /** To shrink a story, the test plays it about a hundred times. */
 const timeout = 1_800_000;
 

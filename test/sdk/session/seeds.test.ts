@@ -2,6 +2,7 @@
  * Sessions against the real engine, while requests and answers are lost, late and repeated, and workers stop or crash.
  */
 import { expect, test } from "vitest";
+import { seedsFrom } from "../../seeds.js";
 import { handOutChunks, putAnswerOut } from "../../../api/wire/answers.js";
 import type { StateOut } from "../../../protocol/answers.js";
 import { Experience } from "../../../sdk/session/experience.js";
@@ -300,7 +301,7 @@ function storm(seed: number): World {
 
 test("the invariants hold, and every run ends", () => {
   const seen = new Set<string>();
-  for (let seed = 1; seed <= 25; seed++) {
+  for (const seed of seedsFrom(1, 25)) {
     try {
       for (const what of storm(seed).seen) seen.add(what);
     } catch (cause) {
