@@ -1,8 +1,7 @@
 import { availableParallelism } from "node:os";
-import { posix } from "node:path";
 import { defineConfig } from "vitest/config";
-import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { globOf, positionOf, tiers } from "./test/tiers.js";
+import { cpuReporter } from "./test/cpu-report.js";
+import { globOf, tiers } from "./test/tiers.js";
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
@@ -21,29 +20,27 @@ delete process.env["SLCT_TEST_WITHOUT"];
 const authorities = process.env["NODE_EXTRA_CA_CERTS"];
 delete process.env["NODE_EXTRA_CA_CERTS"];
 
-const projects = tiers.map(({ name, paths, runs }, at) => ({
+const projects = tiers.map((tier, at) => ({
   resolve,
   test: {
-    name,
-    include: paths.map(globOf),
-    exclude: tiers.slice(0, at).flatMap((earlier) => earlier.paths.map(globOf)),
+    name: tier.name,
+    include: [globOf(tier)],
+    exclude: tiers.slice(0, at).map(globOf),
     provide: { excused, authorities },
-    setupFiles: ["test/setup.ts"],
-    isolate: runs !== "shared",
+    setupFiles: ["test/cpu-time.ts", "test/setup.ts"],
+    isolate: tier.runs !== "shared",
     // By default one core is left over, which is half of a small machine.
-    ...(runs === "alone" ? { fileParallelism: false } : { maxWorkers: availableParallelism() }),
+    ...(tier.runs === "alone" ? { fileParallelism: false } : { maxWorkers: availableParallelism() }),
     // Far more than any test takes: on a busy machine nothing is to fail for being slow.
-    testTimeout: runs === "background" ? 900_000 : 180_000,
-    hookTimeout: runs === "background" ? 900_000 : 60_000,
+    testTimeout: tier.onlyComputes ? 900_000 : 180_000,
+    hookTimeout: tier.onlyComputes ? 900_000 : 60_000,
+    // All tiers use the same modules, which are then compiled only once.
+    experimental: { fsModuleCache: true },
   },
 }));
 
-/** In a new clone vitest starts the largest files first. A short file with a long test would then end alone, on one core. */
-class TierSequencer extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const position = ({ moduleId }: TestSpecification) => positionOf(posix.relative(this.ctx.config.root, moduleId));
-    return (await super.sort(files)).sort((a, b) => position(a) - position(b));
-  }
-}
+// `.ci/run` asks for a report by its file. The flag `--reporter` would replace the other reporters.
+const writesReport = process.argv.some((word) => word.startsWith("--outputFile.json="));
+const reporters = [cpuReporter, "default", ...(writesReport ? ["json"] : [])];
 
-export default defineConfig({ test: { projects, sequence: { sequencer: TierSequencer } } });
+export default defineConfig({ test: { projects, reporters } });
