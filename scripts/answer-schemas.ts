@@ -1,5 +1,5 @@
 /**
- * Generates api/openapi/answer-schemas.ts from the types that api/contract.ts lists. test/api/answer-schemas.test.ts runs it.
+ * Generates api/openapi/answer-schemas.ts from the types that api/contract.ts lists. test/check/answer-schemas.test.ts runs it.
  *
  * Users generate clients from /openapi.json, so its schemas must keep their form.
  * Tags on a type or a member choose that form:
@@ -61,7 +61,7 @@ export async function schemasText(): Promise<string> {
     /**
      * The schemas of responses. Generated from the types in api/contract.ts: do not edit.
      *
-     * \`REWRITE=1 npx vitest run test/api/answer-schemas\` writes this file again.
+     * \`REWRITE=1 npx vitest run test/check/answer-schemas\` writes this file again.
      */
     import type { AnswerName } from "../contract.js";
     import type { Schema } from "../schema.js";

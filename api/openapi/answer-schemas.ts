@@ -1,7 +1,7 @@
 /**
  * The schemas of responses. Generated from the types in api/contract.ts: do not edit.
  *
- * `REWRITE=1 npx vitest run test/api/answer-schemas` writes this file again.
+ * `REWRITE=1 npx vitest run test/check/answer-schemas` writes this file again.
  */
 import type { AnswerName } from "../contract.js";
 import type { Schema } from "../schema.js";

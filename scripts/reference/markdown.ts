@@ -8,7 +8,7 @@ export const earlierNames: readonly string[] = ["process", "processes", "flowPro
 
 /** @param parts paragraphs, headings and tables */
 export function page(title: string, source: string, ...parts: readonly string[]): string {
-  const note = `This page is generated from ${source}. \`REWRITE=1 npx vitest run test/sdk/examples/reference\` writes it again.`;
+  const note = `This page is generated from ${source}. \`REWRITE=1 npx vitest run test/check/reference\` writes it again.`;
   return `${[`# ${title}`, note, ...parts].join("\n\n")}\n`;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The generated reference of the SDK. test/sdk/examples/reference.test.ts compares it with docs/reference/, or writes it there.
+ * The generated reference of the SDK. test/check/reference.test.ts compares it with docs/reference/, or writes it there.
  */
 import { clientPage } from "./client-page.js";
 import { Declarations } from "./declarations.js";

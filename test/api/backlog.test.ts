@@ -1,4 +1,4 @@
-/** `Backlog` of `/queues` is above zero exactly while a worker is needed. With a real node: e2e/services/keda.test.ts. */
+/** `Backlog` of `/queues` is above zero exactly while a worker is needed. With a real node: integrations/services/keda.test.ts. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { schedules, scheduler } from "../../sdk/schedules.js";
 import { activity, implement, workflow, type Implementation, type Runnable } from "../../sdk/sdk.js";

@@ -1,5 +1,5 @@
 /**
- * Requests that change the members, as far as the API decides about them. What they do: test/cluster/members/changes.test.ts.
+ * Requests that change the members, as far as the API decides about them. What they do: test/faults/cluster/members/changes.test.ts.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SlctError } from "../../protocol/errors.js";

@@ -1,5 +1,5 @@
 /**
- * The client of S3 against responses that a test server cannot give. test/e2e/services/bucket.test.ts uses a real server.
+ * The client of S3 against responses that a test server cannot give. test/integrations/services/bucket.test.ts uses a real server.
  */
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";

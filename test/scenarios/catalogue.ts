@@ -41,13 +41,13 @@ export const scenarios: Catalogue = {
   page: "test/scenarios/scenarios.md",
   letters: "A-N",
   // IDs in the titles of these tests belong to other lists.
-  covers: (file) => !/^test\/(api\/|select\/|sdk\/|scenarios\/catalogue)/.test(file),
+  covers: (file) => !/^test\/(api\/|select\/|sdk\/|faults\/sdk\/process\/|check\/scenarios)/.test(file),
 };
 
 export const sdkRows: Catalogue = {
   page: "test/scenarios/sdk-rows.md",
   letters: "RTPFW",
-  covers: (file, id) => id.startsWith("W") || /^test\/(sdk\/|e2e\/sdk)/.test(file),
+  covers: (file, id) => id.startsWith("W") || file.includes("/sdk/"),
 };
 
 /** @param root folder of the project */

@@ -1,5 +1,5 @@
 /**
- * Large values on a real node with a folder: in a run, and through the command. test/e2e/services/bucket.test.ts has S3.
+ * Large values on a real node with a folder: in a run, and through the command. test/integrations/services/bucket.test.ts has S3.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,0 +1,80 @@
+/** A node that is cut off from the others still answers its clients, but learns nothing new. They go on at another node. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { createClient } from "../../../../sdk/client.js";
+import { process as durable, worker } from "../../../../sdk/sdk.js";
+import { ChaosCluster } from "../../../../tools/chaos/cluster.js";
+import { ProxyNetwork } from "../../../../tools/chaos/network/proxy-network.js";
+import { Random } from "../../../../tools/random.js";
+import { waitFor } from "../../../e2e/harness.js";
+
+const network = new ProxyNetwork(new Random(1));
+let cluster: ChaosCluster;
+beforeAll(async () => {
+  const dir = mkdtempSync(join(tmpdir(), "slct-cut-off-"));
+  cluster = await ChaosCluster.open({ dir, size: 3, network, flags: ["--callback-slots", "0"], env: () => ({}) });
+});
+afterAll(async () => {
+  await cluster.close();
+  await network.close();
+  rmSync(cluster.dir, { recursive: true, force: true });
+});
+
+/** A client that begins at the node that `cut` cuts off, and one of the other nodes. */
+async function around(role: "leader" | "follower") {
+  for (const api of cluster.directApis()) await createClient(api).ready();
+  const { Nodes } = await createClient({ endpoints: cluster.directApis() }).cluster();
+  const id = Nodes.find(({ Role }) => Role === role)?.ID ?? "";
+  const others = cluster.ids.filter((one) => one !== id);
+  const endpoints = [id, ...others].map((one) => cluster.apiOf(one));
+  const cut = async () => onTestFinished(await network.cut([id], others));
+  const client = createClient({ endpoints, random: () => 0 });
+  return { endpoints, cut, client, elsewhere: createClient({ endpoints: endpoints.slice(1) }) };
+}
+
+test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s", async (role) => {
+  const { client, cut, elsewhere } = await around(role);
+  const order = durable(role, { version: 1 }, (p) => p.recv(`paid-${role}`));
+  const own = worker({ processes: [order], client, linger: 0 });
+  const over = new AbortController();
+  onTestFinished(() => (over.abort(), own.stop()));
+  const started = await client.start(order, null);
+  await client.getState(started.id, { until: "waiting", wait: "30s" });
+  const events = client.events({ prefix: `news-${role}`, signal: over.signal, after: 0 });
+  await client.makeChannel(`news-${role}-1`, 1);
+  await events.next();
+  const waits = Promise.all([
+    client.result(started, { wait: "1m" }),
+    client.recv(`asked-${role}`, { wait: "1m" }),
+    events.next(),
+  ]);
+  await waitFor("the receive", () => elsewhere.getChannel(`asked-${role}`).catch(() => undefined));
+
+  await cut();
+  const begunMs = performance.now();
+  await elsewhere.send(`paid-${role}`, 30, { wait: "30s" });
+  await elsewhere.send(`asked-${role}`, "answer", { wait: "30s" });
+  await elsewhere.makeChannel(`news-${role}-2`, 1);
+  expect(await waits).toMatchObject([30, { value: "answer" }, { value: { Chan: `news-${role}-2` } }]);
+  expect(performance.now() - begunMs).toBeLessThan(15_000);
+});
+
+test("the pulse leaves it too: the worker keeps its step while it lives, and loses it soon after a crash", async () => {
+  const { endpoints, cut, elsewhere } = await around("follower");
+  const job = durable<string, string>("job", { version: 1 }, (p) => p.step("work", () => "second worker"));
+  const started = await elsewhere.start(job, "wait");
+  const first = spawn(process.execPath, ["dist/test/e2e/sdk/pulse-worker.js", endpoints.join(), job.name]);
+  onTestFinished(() => void first.kill("SIGKILL"));
+  await once(first.stdout, "data");
+  const second = worker({ processes: [job], client: elsewhere });
+  onTestFinished(() => second.stop());
+
+  await cut();
+  await expect(elsewhere.result(started, { wait: "6s" })).rejects.toMatchObject({ code: "not_ready" });
+  first.kill("SIGKILL");
+  expect(await elsewhere.result(started, { wait: "12s" })).toBe("second worker");
+});

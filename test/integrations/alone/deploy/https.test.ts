@@ -1,0 +1,63 @@
+/** The files of deploy/ before a node with HTTPS, after the changes that their comments ask for. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { parse } from "yaml";
+import { freeRun } from "../../../../src/cli/local/free-ports.js";
+import { mainFile } from "../../../../src/cli/local/node-process.js";
+import { proxies, startProxy } from "../../clients/proxies.js";
+import { waitFor } from "../../../e2e/harness.js";
+import { needs } from "../../../needs.js";
+import { background, run, scratch, shipped, withHttps } from "../../../deploy/files.js";
+
+const [program = "", ...healthCheck] = JSON.parse(/^ {2}CMD (.+)$/m.exec(shipped("Dockerfile"))?.[1] ?? "") as string[];
+
+async function certify(dir: string): Promise<string> {
+  const words = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key.pem -out cert.pem
+    -subj /CN=slct -addext subjectAltName=DNS:slct.internal,IP:127.0.0.1`;
+  await run("openssl", words.split(/\s+/), { cwd: dir });
+  return join(dir, "cert.pem");
+}
+
+/** Resolves when the node passes the health check of the image. */
+async function startNode() {
+  const [dir, port] = [scratch(), await freeRun(2)];
+  const caFile = await certify(dir);
+  const env = { ...process.env, SLCT_PORT: `${port}`, SLCT_TLS_CERT: caFile, SLCT_TLS_KEY: join(dir, "key.pem") };
+  const flags = ["--id", "n1", "--cluster-id", "c", "--data-dir", join(dir, "data"), "--callback-slots", "0"];
+  const kill = background([process.execPath, mainFile, "serve", ...flags], { env });
+  const check = () => run(program, healthCheck, { env });
+  await waitFor("the health check", () => check().catch(() => false));
+  return { dir, port, caFile, kill, check };
+}
+
+test.runIf(needs("openssl"))("the health check of the image follows the node to HTTPS", async () => {
+  const { kill, check } = await startNode();
+  await kill();
+  await expect(check()).rejects.toMatchObject({ code: 1 });
+});
+
+for (const name of proxies)
+  test.runIf(needs("openssl", name))(`${name} passes requests on`, async () => {
+    const { dir, port, caFile } = await startNode();
+    const proxy = await startProxy(name, { dir, port: port + 1, nodes: [`127.0.0.1:${port}`], caFile });
+    onTestFinished(() => proxy.stop());
+    const headers = { "content-type": "application/json", "request-id": "one" };
+    const put = () => fetch(`${proxy.url}/state/a`, { method: "PUT", headers, body: '{"Data":1}' });
+    await waitFor("a write", async () => (await put()).status === 201);
+  });
+
+test.runIf(needs("openssl", "promtool"))("Prometheus accepts its settings", async () => {
+  const cwd = scratch();
+  const settings = withHttps("prometheus.yml", await certify(cwd));
+  expect(parse(settings)).toMatchObject({ scrape_configs: [{ scheme: "https", tls_config: {} }] });
+  const files = { "prometheus.yml": settings, "slct.rules.yml": shipped("slct.rules.yml"), "prometheus.token": "t" };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+  await run("promtool", ["check", "config", "prometheus.yml"], { cwd });
+});
+
+test("each probe of Kubernetes names its scheme", () => {
+  expect(shipped("kubernetes.yaml").match(/httpGet: \{[^}]*\}/g)).toEqual(
+    Array.from({ length: 3 }, (): unknown => expect.stringContaining("scheme: HTTP ")),
+  );
+});

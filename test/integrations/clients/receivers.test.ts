@@ -1,0 +1,52 @@
+/**
+ * The receivers of docs/api/callbacks.md, as they stand there, continue a process that the commands of the page start.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
+import { atPort, runAll } from "../../e2e/console.js";
+import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { needs } from "../../needs.js";
+
+const page = readFileSync(join(import.meta.dirname, "../../../docs/api/callbacks.md"), "utf8");
+const block = (language: string) => new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\`$`, "m").exec(page)?.[1] ?? "";
+
+let cluster: TestCluster;
+let port = 0;
+beforeAll(async () => {
+  cluster = await TestCluster.open(1);
+  port = await freeRun(1);
+});
+afterAll(() => cluster.close());
+
+const receivers = [
+  ["js", "node", "receiver.mjs"],
+  ["python", "python3", "receiver.py"],
+] as const;
+
+for (const [language, program, name] of receivers)
+  test.runIf(needs(program, "bash", "curl"))(`the receiver in ${language}`, async () => {
+    const here = (text: string) =>
+      atPort(text, cluster.port).replaceAll("3000", String(port)).replaceAll("-17", `-${language}`);
+    const file = join(cluster.dir, name);
+    writeFileSync(file, here(block(language)));
+    const { webhookSecret: SECRET } = JSON.parse(readFileSync(join(cluster.dir, "cluster.json"), "utf8")) as {
+      webhookSecret: string;
+    };
+    const receiver = spawn(program, [file], { env: { ...process.env, SECRET }, stdio: "ignore" });
+    const ended = once(receiver, "exit");
+    try {
+      const unsigned = { method: "POST", headers: { "webhook-timestamp": "0" } };
+      const refusal = () => fetch(`http://127.0.0.1:${port}`, unsigned).catch(() => undefined);
+      expect(await waitFor("the receiver", refusal)).toMatchObject({ status: 401 });
+      await runAll([here(block("sh")).replaceAll("curl", "curl -s")], cluster.dir);
+      const { body } = await cluster.call(`/state/order-${language}?until=done&wait=30`);
+      expect(body).toMatchObject({ Status: "done", Data: { total: 30, paid: "30 EUR" } });
+    } finally {
+      receiver.kill();
+      await ended;
+    }
+  });

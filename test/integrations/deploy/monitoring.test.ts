@@ -1,0 +1,123 @@
+/** The alerts and the dashboard: promtool evaluates them, and a real node has every series that they select. */
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { parse } from "yaml";
+import { errorCodes } from "../../../protocol/errors.js";
+import { TestCluster } from "../../e2e/harness.js";
+import { deployFile, run, scratch, shipped } from "../../deploy/files.js";
+import { needs } from "../../needs.js";
+
+const { groups } = parse(shipped("slct.rules.yml")) as { groups: { rules: { alert: string; expr: string }[] }[] };
+const rules = groups.flatMap((group) => group.rules);
+const { panels } = JSON.parse(shipped("grafana.json")) as { panels: { targets: { expr: string }[] }[] };
+const queries = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr.replaceAll("$__rate_interval", "1m")));
+
+/** Values of each series, one a minute, in the notation of promtool. They belong to n1 unless they name a node. */
+type Series = Readonly<Record<string, string>>;
+
+const healthy: Series = { up: "1x20", slct_raft_leader: "1x20" };
+const slow = (name: string): Series => ({
+  [`slct_${name}_seconds_bucket le="0.05"`]: "0+90x20",
+  [`slct_${name}_seconds_bucket le="5"`]: "0+100x20",
+  [`slct_${name}_seconds_bucket le="+Inf"`]: "0+100x20",
+});
+const answers = (code: string, route = "/state/:id") => `slct_http_answers_total code="${code}" route="${route}"`;
+
+const stories: readonly (readonly [name: string, series: Series, alerts: readonly string[]])[] = [
+  [
+    "a restart",
+    { up: "1x5 0 1x13", slct_raft_leader: "1x5 stale 1x13", slct_leader_changes_total: "1x5 2 3 1 2x11" },
+    [],
+  ],
+  ["a follower is down", { 'up instance="n2"': "0x20" }, ["NodeDown"]],
+  ["all nodes are down", { up: "0x20", slct_raft_leader: "1 stale" }, ["NodeDown", "NoLeader"]],
+  ["no majority", { slct_raft_leader: "0x20" }, ["NoLeader"]],
+  ["no targets", { up: "1 stale" }, ["NotScraped"]],
+  [
+    "a follower is cut off",
+    { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "9x20" },
+    ["NodeBehind"],
+  ],
+  [
+    "a follower keeps up",
+    { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "0+60x20" },
+    [],
+  ],
+  ["a certificate ends in a day", { slct_certificate_expiry_timestamp_seconds: "86400x20" }, ["CertificateEnds"]],
+  ["a certificate ends in a month", { slct_certificate_expiry_timestamp_seconds: "2592000x20" }, []],
+  ["a disk fills", { 'slct_alarm kind="disk_low"': "1x20" }, ["Alarm"]],
+  ["records differ", { 'slct_alarm kind="state_mismatch"': "1x20" }, ["CriticalAlarm"]],
+  ["an election a minute", { slct_leader_changes_total: "1+1x20" }, ["LeaderChanges"]],
+  ["overload", { [answers("ok")]: "0+90x20", [answers("overloaded")]: "0+10x20" }, ["RequestsFail"]],
+  ["only probes fail", { [answers("ok")]: "0+90x20", [answers("no_leader", "/readyz")]: "0+30x20" }, []],
+  ["slow commits", slow("commit"), ["SlowCommits"]],
+  ["a slow disk", slow("log_sync"), ["SlowDisk"]],
+  ["late timers", slow("timer_lag"), ["TimersLate"]],
+  ["many waits", { slct_waits_open: "9000x20" }, ["ManyWaits"]],
+  ["a state is paused", { 'slct_states status="paused"': "2x5 3x14" }, ["StatesPaused"]],
+  ["states stay paused", { 'slct_states status="paused"': "2x20" }, []],
+  ["a receiver is down", { slct_callback_hosts_down: "1x20" }, ["CallbackHostDown"]],
+];
+
+function inputOf([written, values]: [string, string]): object {
+  const [name, ...labels] = written.split(" ");
+  if (!written.includes("instance=")) labels.push('instance="n1"');
+  return { series: `${name}{job="slct",cluster="prod",${labels.join()}}`, values };
+}
+
+async function promtool(command: string, content: object): Promise<string> {
+  const file = join(scratch(), "input.yml");
+  writeFileSync(file, JSON.stringify(content));
+  return (await run("promtool", [command, "rules", file])).stdout;
+}
+
+test.runIf(needs("promtool"))("Prometheus accepts its settings and the rules", async () => {
+  const dir = scratch();
+  cpSync(deployFile("."), dir, { recursive: true });
+  writeFileSync(join(dir, "prometheus.token"), "token");
+  const { stdout } = await run("promtool", ["check", "config", join(dir, "prometheus.yml")]);
+  expect(stdout).toContain(`${rules.length} rules found`);
+});
+
+test.runIf(needs("promtool"))("each fault fires its alerts and no others", async () => {
+  const covered = stories.flatMap(([, , alerts]) => alerts.map((alert) => `Slct${alert}`));
+  expect(new Set(covered)).toEqual(new Set(rules.map(({ alert }) => alert)));
+  const tests = stories.map(([name, series, alerts]) => ({
+    name,
+    interval: "1m",
+    input_series: Object.entries({ ...healthy, ...series }).map(inputOf),
+    promql_expr_test: [
+      {
+        expr: 'max by (alertname) (max_over_time(ALERTS{alertstate="firing"}[20m]))',
+        eval_time: "20m",
+        exp_samples: alerts.map((alert) => ({ labels: `{alertname="Slct${alert}"}`, value: 1 })),
+      },
+    ],
+  }));
+  expect(await promtool("test", { rule_files: [deployFile("slct.rules.yml")], tests })).toContain("SUCCESS");
+});
+
+test.runIf(needs("promtool"))("the queries of the dashboard are PromQL", async () => {
+  const group = { name: "dashboard", rules: queries.map((expr, i) => ({ record: `query${i}`, expr })) };
+  expect(await promtool("check", { groups: [group] })).toContain(`${queries.length} rules found`);
+});
+
+test("a node has every metric and label value that the alerts and the dashboard name", async () => {
+  const cluster = await TestCluster.open(1);
+  onTestFinished(() => cluster.close());
+  for (const path of ["/healthz", "/readyz", "/metrics"]) await cluster.call(path);
+  const { body } = await cluster.call<string>("/metrics");
+  const all = [...rules.map(({ expr }) => expr), ...queries].join("\n");
+  const selectors = [...all.matchAll(/(slct_\w+)(\{.*?\})?/g)];
+  expect(selectors.length).toBeGreaterThan(panels.length);
+  for (const [, name = "", labels = ""] of selectors) {
+    expect(body).toContain(`# TYPE ${name.replace(/_bucket$/, "")} `);
+    for (const [, label, values = ""] of labels.matchAll(/(\w+)[=!~]+"(.*?)"/g))
+      for (const value of values.split("|")) {
+        // A code has a series only after its first answer, and Prometheus adds the cluster.
+        if (label === "code") expect(errorCodes).toContain(value);
+        else if (label !== "cluster") expect(body).toMatch(new RegExp(`^${name}\\{.*${label}="${value}"`, "m"));
+      }
+  }
+});

@@ -1,0 +1,108 @@
+/** What a run, its timeline, a list and the diagnostics say of a wait at a limit. */
+import { describe, expect, test } from "vitest";
+import { atGate, limitWaitOut, type LimitFacts } from "../../../protocol/waiting.js";
+import { encrypted } from "../../../sdk/client.js";
+import type { ProcessDefinition, WorkerOptions } from "../../../sdk/sdk.js";
+import { readFacts } from "../../../src/cli/why/facts.js";
+import { whyText } from "../../../src/cli/why/text.js";
+import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { releases } from "../../sdk/releases.js";
+import { pass, recordsOf, startWorker } from "../fixture.js";
+
+const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
+const findings = async () => (await cluster.client.listFindings({ older: "1s" })).Findings;
+
+describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
+  useTestCluster({ clusterVersion, namespace: clusterVersion === 2 ? undefined : "app" });
+  // Only released workers serve gates.
+  const { process, worker, createClient } = releases[clusterVersion === 2 ? "0.3.0" : "today"];
+  const serve = (options: WorkerOptions) =>
+    clusterVersion === 2
+      ? cluster.guests.add(startWorker(options, worker, createClient).worker)
+      : cluster.worker({ warn: () => undefined, ...options });
+
+  test.for([false, true])("the places are the order in which the runs start (weights: %s)", async (isWeighed) => {
+    const concurrency = { limit: 2, key: () => "acme", ...(isWeighed && { weight: () => 1 }) };
+    const started: string[] = [];
+    const job = process("export", { version: 1, concurrency }, async (p) => {
+      await p.step("note", () => void started.push(p.info.id));
+      await p.inbox("go");
+    });
+    serve({ processes: [job] });
+    const priorities = [0, 0, 0, -1, 0, 5, 0, 5, 9];
+    for (const [n, priority] of priorities.entries())
+      await cluster.client.start(job, null, { id: `${n}`, priority }).then(() => pass(10));
+
+    const Limit = await limitOf("export/2");
+    expect(Limit).toMatchObject({
+      Message: "Waits for the concurrency limit export, key acme: 2 of 2 in use; place 4 of 7.",
+      Holders: [{ ID: "export/0" }, { ID: "export/1" }],
+    });
+    expect(await recordsOf("export/2")).toMatchObject([{ Kind: "start", Status: "waiting", Limit }]);
+    const { Runs, Counts } = await cluster.client.listRuns({ counts: true });
+    expect(Runs.map((run) => run.Limit?.Message).slice(1, 3)).toEqual([
+      undefined,
+      "Waits for the concurrency limit export, key acme.",
+    ]);
+    expect([Runs.length, Counts?.waiting]).toEqual([9, 9]);
+
+    const line: string[] = [];
+    for (const { ID } of Runs.slice(2)) line[((await limitOf(ID))?.Place ?? 0) - 1] = ID;
+    for (const id of started) await cluster.client.tell(id, "go", null).then(() => pass(10));
+    expect(started.slice(2)).toEqual(line);
+  });
+
+  test("`slct run why` advises to change the limit at which the holders of a key wait", async () => {
+    const concurrency = [1, { limit: 1, key: (tenant: string) => tenant }];
+    const job = process<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
+    serve({ processes: [job] });
+    for (const id of ["a1", "a2", "b1", "b2"])
+      await cluster.client.start(job, id.charAt(0), { id }).then(() => pass(10));
+    const why = async (id: string) => whyText(await readFacts(cluster.client, id));
+    expect(await why("export/a2")).toContain("--concurrency VALUE --key a export\n");
+    expect(await why("export/b2")).toMatch(/export\/b1: Waits for the concurrency limit export: .*VALUE export\n$/s);
+    await cluster.client.setLimit("export", { concurrency: 0, key: "b" }).then(() => pass(10));
+    expect(await why("export/b2")).toContain("--concurrency VALUE --key b export\n");
+  });
+
+  test("a codec hides neither the limit nor the place", async () => {
+    const codec = encrypted(new Uint8Array(32));
+    const job = process("mail", { version: 1, rate: "1/h" }, (p) => p.inbox("go"));
+    const client = cluster.newClient({ codec });
+    serve({ processes: [job], codec });
+    for (const id of ["1", "2", "3"]) await client.start(job, null, { id }).then(() => pass(10));
+    const Limit = { Message: "Waits for the rate limit mail: 1/h; place 2 of 2." };
+    for (const one of [cluster.client, client])
+      expect(await one.getRun("mail/3")).toMatchObject({ Limit, Now: [{ Limit }] });
+  });
+
+  test("a limit is no finding, but a run that waits for a child behind its own limit is", async () => {
+    const job: ProcessDefinition<boolean, void> = process(
+      "job",
+      { version: 1, concurrency: 1 },
+      async (p, isParent: boolean) => {
+        await p.sleep("1h");
+        if (isParent) await p.call(job, false, { id: "child" });
+      },
+    );
+    serve({ processes: [job] });
+    await cluster.client.start(job, true, { id: "parent" }).then(() => pass(10));
+    await cluster.client.start(job, false, { id: "other" }).then(() => pass(600_000));
+    expect(await findings()).toEqual([]);
+    await pass(3_600_000);
+    expect(await findings()).toMatchObject([{ Kind: "circle", Members: ["job/child", "job/parent"] }]);
+  });
+});
+
+test.for<[LimitFacts, string]>([
+  [{ Value: "0", InUse: 1, Place: 1, Waiting: 2 }, "it is set to 0, so no run starts; place 1 of 2"],
+  [{ Value: "5", Ahead: 10_000, Waiting: 30_000 }, "5 at once; more than 10,000 of 30,000 are ahead"],
+  [{ Value: "5", InUse: 0, HeldUntil: 27_500 }, "0 of 5 in use; a step holds the queue for another 28 s"],
+  [{ Value: "5", InUse: 5, UnservedSince: 0 }, "5 of 5 in use; no worker serves the limit"],
+])("%j in words", ([facts, words]) => {
+  const at = atGate(
+    [{ ID: "start", Choice: "order", Cases: [{ Op: 2, Chan: "slct.limit/concurrency/db/~queue/0" }] }],
+    0,
+  );
+  expect(at && limitWaitOut(at, facts).Message).toBe(`Waits for the concurrency limit db: ${words}.`);
+});

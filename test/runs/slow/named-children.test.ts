@@ -1,0 +1,109 @@
+/** A retry starts a child again also if the code gives it an `id`, which the old child still has. */
+import { beforeEach, expect, test } from "vitest";
+import { Failure, object, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
+
+useTestCluster();
+
+let begun: string[] = [];
+let isDown = true;
+beforeEach(() => void ([begun, isDown] = [[], true]));
+
+const begin = (p: ProcessContext) => p.step("begin", () => void begun.push(p.info.id));
+const bank = (p: ProcessContext) => p.step("bank", () => (isDown ? Promise.reject(new Failure("down")) : null));
+const ship = process("ship", { version: 1 }, (p) => begin(p).then(() => p.sleep("1m")));
+const only = process("only", { version: 1, concurrency: { limit: 1, full: "drop" } }, (p) => p.sleep("1m"));
+const pay = process("pay", { version: 1 }, (p) => begin(p).then(() => bank(p)));
+const middle = process("middle", { version: 1 }, (p) => p.call(ship, null, { id: "1" }));
+const account = object("account", { version: 1 }, { initial: () => 0, handlers: { bank, begin } });
+
+async function startMain(code: (p: ProcessContext) => PromiseLike<unknown>): Promise<void> {
+  const main = process("main", { version: 1 }, code);
+  cluster.worker({ processes: [main, ship, only, pay, middle, ...account.processes] });
+  await cluster.client.start(main, null, { id: "1" });
+  await cluster.advance("5s");
+}
+
+const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
+
+async function expectRetryToComplete(options: { readonly from?: string } = {}): Promise<void> {
+  await cluster.advance("2m");
+  expect(await statusOf("main/1")).toBe("failed");
+  isDown = false;
+  expect(await cluster.client.retry("main/1", options)).toBe(true);
+  await cluster.advance("2m");
+  expect(await statusOf("main/1")).toBe("completed");
+}
+
+test.each([
+  ["terminate", "1", {}],
+  ["terminate", "1", { from: "ship" }],
+  ["cancel", "0123456789abcdef0123456789abcdef", {}],
+] as const)("after %s of the child %s, with the options %o", async (verb, id, options) => {
+  await startMain((p) => p.call(ship, null, { id }));
+  await cluster.client[verb](`ship/${id}`);
+  await cluster.advance("1s");
+  await cluster.client.previewRetry("main/1", options);
+  expect(await statusOf(`ship/${id}`)).toBe(verb === "cancel" ? "cancelled" : "terminated");
+  await expectRetryToComplete(options);
+  expect(begun).toEqual([`ship/${id}`, `ship/${id}`]);
+});
+
+test("after a full limit has dropped it", async () => {
+  await cluster.client.start(only, null);
+  await startMain((p) => p.sleep("1s").then(() => p.call(only, null, { id: "1" })));
+  await expectRetryToComplete();
+});
+
+test("after several have ended while the parent awaited them all", async () => {
+  await startMain((p) => Promise.all(["1", "2"].map((id) => p.call(ship, null, { id }))));
+  for (const id of ["ship/1", "ship/2"]) await cluster.client.terminate(id).then(() => cluster.advance("1s"));
+  await expectRetryToComplete();
+});
+
+test.each([{}, { from: "bank" }])("after the failure has cancelled it and its own child: %o", async (options) => {
+  await startMain((p) =>
+    p.scope((p) => Promise.all([p.call(middle, null, { id: "1" }), p.sleep("1s").then(() => bank(p))])),
+  );
+  await cluster.client.cancel("ship/1");
+  await expectRetryToComplete(options);
+});
+
+test("a retry from an earlier point starts a failed child again, and no completed one", async () => {
+  await startMain((p) => p.call(ship, null, { id: "1" }).then(() => p.call(pay, null, { id: "1" })));
+  await expectRetryToComplete({ from: "ship" });
+  expect(begun).toEqual(["ship/1", "pay/1", "pay/1"]);
+});
+
+test("a message that has failed is sent again", async () => {
+  await startMain((p) => p.call(account.of("a").bank, undefined, { id: "1" }));
+  await expectRetryToComplete();
+});
+
+test("a child without an id stays as it has ended, because the new one has another ID", async () => {
+  await startMain((p) => p.call(ship, null));
+  const [first = ""] = begun;
+  await cluster.client.terminate(first);
+  await expectRetryToComplete();
+  expect(await statusOf(first)).toBe("terminated");
+});
+
+test("a child that the retry does not start again stays as it has ended", async () => {
+  await startMain(async (p) => {
+    p.spawn(ship, null, { id: "spawned" });
+    await p.scope((p) => Promise.race([p.call(ship, null, { id: "late" }), p.sleep("1s")]));
+    await p.sleep("1m").then(() => bank(p));
+  });
+  await cluster.client.cancel("ship/spawned");
+  await expectRetryToComplete();
+  expect([await statusOf("ship/spawned"), await statusOf("ship/late")]).toEqual(["cancelled", "cancelled"]);
+});
+
+test("a run that the parent has only awaited is not deleted", async () => {
+  await cluster.client.start(ship, null, { id: "1" });
+  await startMain((p) => p.result("ship/1"));
+  await cluster.client.terminate("ship/1");
+  await cluster.advance("1s");
+  await cluster.client.retry("main/1");
+  expect(await statusOf("ship/1")).toBe("terminated");
+});

@@ -1,0 +1,146 @@
+/** Interceptors, headers, and traces in the SDK of OpenTelemetry. */
+import { SpanStatusCode, trace } from "@opentelemetry/api";
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
+import { expect, test } from "vitest";
+import { tracing } from "../../../../sdk/otel.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import { activity, Failure, implement, object, process, type Interceptor } from "../../../../sdk/sdk.js";
+import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+const exporter = new InMemorySpanExporter();
+new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+const tracer = trace.getTracer("test");
+
+const charge = activity<null, unknown>("bank", "charge");
+const activities = [implement(charge, (_, { headers }) => (tracer.startSpan("query").end(), headers["tenant"]))];
+const stock = object(
+  "stock",
+  { version: 1 },
+  { initial: () => 0, handlers: { take: (o) => o.step("count", ({ headers }) => headers["tenant"]) } },
+);
+const ship = process("ship", { version: 1 }, (p) => p.call(stock.of("tea").take));
+const order = process("order", { version: 1 }, async (p) => {
+  const { headers } = await p.select({ go: p.inbox("go") });
+  return [headers["tenant"], await p.call(charge), await p.spawn(ship).result];
+});
+const processes = [order, ship, ...stock.processes];
+const interceptors = [tracing()];
+
+async function buy(own: TestCluster, tenant: string) {
+  exporter.reset();
+  const named: Interceptor = { client: ({ headers }, next) => ((headers["tenant"] = tenant), next()) };
+  const client = own.newClient({ interceptors: [named, ...interceptors] });
+  await tracer.startActiveSpan("request", async (span) => {
+    const { id } = await client.start(order);
+    await client.tell(id, "go", null);
+    expect(await client.result(id)).toEqual([tenant, tenant, tenant]);
+    span.end();
+  });
+  const spans = exporter.getFinishedSpans();
+  expect(new Set(spans.map((span) => span.spanContext().traceId)).size).toBe(1);
+  const names = new Map(spans.map((span) => [span.spanContext().spanId, span.name]));
+  return spans
+    .map(({ name, parentSpanContext }) => `${names.get(parentSpanContext?.spanId ?? "") ?? ""} > ${name}`)
+    .sort();
+}
+
+const tree = [
+  " > request",
+  "activity charge > query",
+  "process order > activity charge",
+  "process order > end order",
+  "process order > inbox go",
+  "process order > process ship",
+  "process ship > end ship",
+  "process ship > process stock.take",
+  "process stock.take > end stock.take",
+  "process stock.take > step count",
+  "request > start order",
+  "request > tell order",
+  "start order > process order",
+];
+
+test("each order has one trace, and replays add nothing to it", async () => {
+  quietWorker({ processes, activities, interceptors });
+  for (const tenant of ["甲", "b"]) expect(await buy(cluster, tenant)).toEqual(tree);
+});
+
+test("a crash at any write keeps headers and the trace", async () => {
+  await explore(processes, {
+    activities,
+    interceptors,
+    runs: 3,
+    scenario: async (own) => expect([...new Set(await buy(own, "a"))]).toEqual(tree),
+  });
+});
+
+test("the first interceptor is the outermost, and each can change the outcome", async () => {
+  const adding = (mark: string): Interceptor => ({
+    step: async (_, next) => `${String(await next())} step-${mark}`,
+    process: async (_, next) => `${String(await next())} ${mark}`,
+  });
+  const { result } = await start((p) => p.step("s", () => "x"), { interceptors: [adding("a"), adding("b")] });
+  expect(await result()).toBe("x step-b step-a b a");
+});
+
+test("a failure marks its spans", async () => {
+  exporter.reset();
+  const { result } = await start((p) => p.step("s", () => Promise.reject(new Failure("no"))), {
+    interceptors,
+    warn: () => undefined,
+  });
+  await expect(result()).rejects.toThrow("no");
+  const failed = exporter.getFinishedSpans().filter(({ status }) => status.code === SpanStatusCode.ERROR);
+  expect(failed.map(({ name }) => name)).toEqual(["step s", "end test"]);
+});
+
+const spanNames = () => exporter.getFinishedSpans().map(({ name }) => name);
+
+test("the requests of a worker have no spans, and those of its steps have", async () => {
+  exporter.reset();
+  cluster.onRequest = ({ worker }) => void (worker && tracer.startSpan("request of the worker").end());
+  const { result } = await start((p) => p.step("s", () => tracer.startSpan("request").end()), { interceptors });
+  await result();
+  expect(spanNames()).toEqual(["process test", "request", "step s", "end test"]);
+});
+
+test("the requests with which a worker declares its limits have no spans", async () => {
+  exporter.reset();
+  cluster.onRequest = ({ worker }) => void (worker && tracer.startSpan("request of the worker").end());
+  quietWorker({ processes: [process("one", { version: 1, concurrency: 1 }, () => Promise.resolve())], interceptors });
+  await cluster.untilQuiescent();
+  expect(await cluster.client.listDefinitions()).toMatchObject([{ Type: "one" }]);
+  expect(spanNames()).toEqual([]);
+});
+
+test("each time of a schedule leaves one trace, that of its run", async () => {
+  exporter.reset();
+  const report = process("report", { version: 1 }, () => Promise.resolve());
+  quietWorker({ processes: [report, ...scheduler.processes], interceptors });
+  await schedules(cluster.newClient({ interceptors })).set("hourly", report, null, { every: "1h" });
+  await cluster.advance("2h");
+  expect(spanNames()).toEqual(["process report", "end report", "process report", "end report"]);
+  expect(new Set(exporter.getFinishedSpans().map((span) => span.spanContext().traceId)).size).toBe(2);
+});
+
+test("a run ends once, however often a bug has paused it", async () => {
+  exporter.reset();
+  let isMended = false;
+  const { id, result } = await start(
+    async (p) => {
+      await p.sleep("1s");
+      if (!isMended) throw new TypeError("a bug");
+    },
+    { interceptors, warn: () => undefined },
+  );
+  await cluster.advance("2s");
+  await cluster.client.resumeState(id);
+  await cluster.untilQuiescent();
+  isMended = true;
+  await cluster.client.resumeState(id);
+  await result();
+  expect(spanNames()).toEqual(["process test", "pause test", "pause test", "end test"]);
+});

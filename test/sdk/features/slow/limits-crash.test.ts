@@ -1,0 +1,66 @@
+/** Limits, priorities and scopes while workers die. */
+import { expect, test } from "vitest";
+import { activity, implement, process } from "../../../../sdk/sdk.js";
+import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { failureOf } from "../../cluster-fixture.js";
+import { jobWith } from "../job.js";
+
+test("higher priorities pass first, with a crash at any write", async () => {
+  const job = jobWith({ concurrency: 1 });
+  const scenario = async (own: TestCluster) => {
+    const first = await own.client.start(job, "", { id: "first" });
+    await own.advance("4s");
+    const others = [];
+    for (const priority of [-1, 70]) others.push(await own.client.start(job, "", { priority }));
+    await own.advance("4s");
+    await own.client.cancel(first.id);
+    await own.advance("4s");
+    const waits = await Promise.all(others.map(({ id }) => own.client.getState(id)));
+    expect(waits.map(({ Selects }) => Selects.some(({ ID }) => ID === "start"))).toEqual([true, false]);
+  };
+  await explore(job, { runs: 0, scenario });
+});
+
+test("a crash at any write keeps the limits of activities, and loses no permit", async () => {
+  const work = activity<string, null>("queue", "work", {
+    concurrency: { key: (input) => input, limit: 1 },
+    rate: "5/s",
+  });
+  let tokens = new Set<string>();
+  await explore([], {
+    runs: 3,
+    activities: [implement(work, (_, a) => (tokens.add(a.token), a.pending()))],
+    scenario: async (own) => {
+      tokens = new Set();
+      const started = [await own.client.start(work, "a"), await own.client.start(work, "a")];
+      for (const count of [1, 2]) {
+        while (tokens.size < count) await own.advance("1s");
+        await own.advance("2s");
+        expect(tokens.size).toBe(count);
+        await own.client.resolve([...tokens].at(-1) ?? "", null);
+      }
+      for (const one of started) await own.client.result(one);
+    },
+  });
+});
+
+test("a scope cancels what it started, with a crash at any write", async () => {
+  const job = jobWith({});
+  const main = process("main", { version: 1 }, async (p) => {
+    await p.scope((p) => Promise.resolve(p.spawn(job, "", { id: "kept" }).id));
+    await p
+      .scope((p) => (p.spawn(job, "", { id: "spawned" }), p.call(job, "", { id: "called" })), { timeout: "10s" })
+      .then(null, () => null);
+    await p.call(job, "", { id: "late", timeout: "10s" });
+  });
+  await explore([main, job], {
+    runs: 3,
+    scenario: async ({ client }) => {
+      await failureOf(client.result(await client.start(main)));
+      const ends = await Promise.all(
+        ["kept", "spawned", "called", "late"].map((id) => failureOf(client.result(`job/${id}`))),
+      );
+      expect(ends.map(({ code }) => code)).toEqual([undefined, "cancelled", "cancelled", "timeout"]);
+    },
+  });
+});

@@ -1,0 +1,45 @@
+/** Labels, priority and the namespace on their way from options to the service. */
+import { expect, test } from "vitest";
+import type { PutBody } from "../../../../sdk/client.js";
+import { activity, Failure, implement, process, serve, worker } from "../../../../sdk/sdk.js";
+import { explore } from "../../../../testkit/testing.js";
+import { cluster, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster({ namespace: undefined });
+
+const namespace = "shop";
+
+test("a crash at any write keeps them", async () => {
+  const work = activity("queue", "work", { priority: 3, rate: "1/s" });
+  const main = process("main", { version: 1 }, (p) => p.call(work, null, { id: "1", labels: { part: "二" } }));
+  await explore(main, {
+    namespace,
+    activities: [implement(work, () => undefined)],
+    runs: 0,
+    scenario: async (own) => {
+      const client = own.newClient({ namespace });
+      await client.result(await client.start(main, null, { id: "1", labels: { part: "一" }, priority: 7 }));
+      expect(await own.client.getState("shop:main/1")).toMatchObject({ Labels: { part: "一" }, Priority: 7 });
+      expect(await own.client.getState("shop:queue/1")).toMatchObject({ Labels: { part: "二" }, Priority: 3 });
+    },
+  });
+});
+
+test("a handler without endpoints answers in its namespace, and refuses others", async () => {
+  const main = process("main", { version: 1 }, (p) => Promise.reject(new Failure(p.info.id)));
+  const client = cluster.newClient({ namespace });
+  await client.start(main, null, { id: "1" });
+  const [state] = await cluster.client.poll({ prefix: "shop:" });
+  const call = (namespace: string) =>
+    serve({ processes: [main], namespace, unsigned: true, warn: () => undefined })(
+      new Request("http://app", { method: "POST", body: JSON.stringify(state) }),
+    );
+  expect((await call("other")).status).toBe(400);
+  await cluster.client.putState("shop:main/1", {
+    ...((await (await call(namespace)).json()) as PutBody),
+    Lock: state?.Lock,
+  });
+  expect((await client.recv("main/1/result")).value).toMatchObject({ error: { message: "main/1" } });
+  expect((await client.getState("main/1")).Status).toBe("failed");
+  expect(() => worker({ client, namespace: "other" })).toThrow(TypeError);
+});

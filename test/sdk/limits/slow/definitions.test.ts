@@ -1,0 +1,192 @@
+/** What a definition says holds for every way to start a run, and its highest version sets the limits. */
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import type { Fetch } from "../../../../sdk/client.js";
+import { accepts, process, worker, type ProcessContext, type ProcessOptions } from "../../../../sdk/sdk.js";
+import type { MemoryNode } from "../../../../testkit/memory-node.js";
+import { ask, change, run } from "../../../api/run-fixture.js";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+
+type Job = { tenant: string };
+
+const hang = (p: ProcessContext) => p.sleep("30 days");
+const report = (options: Partial<ProcessOptions<Job>>) => process<Job>("report", { version: 1, ...options }, hang);
+const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
+const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
+
+/** A worker comes, declares and goes. @returns its warnings */
+async function declare(...processes: ReturnType<typeof report>[]): Promise<string[]> {
+  const warnings: string[] = [];
+  const running = quietWorker({ processes, warn: (text) => void warnings.push(text) });
+  await cluster.advance("3s");
+  await cluster.complete(running.stop());
+  return warnings;
+}
+
+const ways = {
+  name: (id: string, Input: Job) => cluster.client.start("report", Input, { id }),
+  "name and version": (id: string, Input: Job) => cluster.client.start({ name: "report", version: "1" }, Input, { id }),
+  HTTP: (id: string, Input: Job) => ask(`PUT ${run(`report/${id}`)}`, { Input }),
+  "HTTP with a version": (id: string, Input: Job) => ask(`PUT ${run(`report/${id}`)}`, { Input, CodeVersion: 1 }),
+  "a signal": (id: string, Input: Job) => ask(`POST ${run(`report/${id}`)}/tell`, { Inbox: "x", Start: { Input } }),
+  "a signal by name": (id: string, Input: Job) => cluster.client.startAndTell("report", Input, "x", 1, { id }),
+};
+
+describe("in cluster version 3", () => {
+  useTestCluster({ namespace: "shop" });
+
+  describe.for(Object.entries(ways))("a start by %s", ([, start]) => {
+    const defined = report({ timeout: "1m", priority: 7, concurrency: { keyField: "tenant", limit: 1 } });
+
+    test("queues without a worker", async () => {
+      await declare(defined);
+      for (const id of ["a1", "a2", "b1"]) await start(id, { tenant: id.charAt(0) });
+      expect(await limitOf("report/a2")).toMatchObject({ Key: "a", Place: 1, Holders: [{ ID: "report/a1" }] });
+      expect(await cluster.client.getState("report/b1")).toMatchObject({ Status: "pending", Priority: 7 });
+    });
+
+    test.for([false, true])("gets the options of its worker (others were declared: %s)", async (isDeclared) => {
+      if (isDeclared) await declare(report({ timeout: "1h", priority: 1, rate: "1/h" }));
+      await start("1", { tenant: "a" });
+      await cluster.advance("30s");
+      quietWorker({ processes: [defined] });
+      await cluster.advance("29s");
+      const state = await cluster.client.getState("report/1");
+      expect(state).toMatchObject({ Status: "waiting", Priority: 7, Places: [{ Key: "a" }] });
+      await cluster.advance("2s");
+      expect((await cluster.client.getRun("report/1")).Error?.Code).toBe("timeout");
+    });
+  });
+
+  test("the options of a start win, also if they say none", async () => {
+    quietWorker({ processes: [report({ timeout: "1m", priority: 7 })] });
+    await cluster.untilQuiescent();
+    await cluster.client.start("report", null, { id: "1", timeout: Infinity, priority: 0 });
+    await cluster.advance("1h");
+    const { Status, Priority } = await cluster.client.getState("report/1");
+    expect([Status, Priority]).toEqual(["waiting", undefined]);
+  });
+
+  test("a key is made of what the schema gives, and a wrong input replaces no run", async () => {
+    const job = accepts(z.object({ tenant: z.string().toLowerCase() }).strict(), hang);
+    const concurrency = { keyField: "tenant", limit: 1, full: "replace" } as const;
+    quietWorker({ processes: [process("report", { version: 1, concurrency }, job)] });
+    for (const [id, Input] of [{ tenant: "a" }, { tenant: "A" }, { tenant: "a", other: 1 }].entries())
+      await change(`PUT ${run(`report/${id}`)}`, { Input });
+    const statuses = await Promise.all([0, 1, 2].map((id) => statusOf(`report/${id}`)));
+    expect(statuses).toEqual(["cancelled", "waiting", "failed"]);
+  });
+
+  test("a run that no worker can run blocks no other", async () => {
+    const [unknown, known] = [report({ version: 9, concurrency: 1 }), report({ concurrency: 1 })];
+    quietWorker({ processes: [known] });
+    await cluster.client.start(unknown, { tenant: "a" });
+    const { id } = await cluster.client.start(known, { tenant: "a" });
+    await cluster.advance("1s");
+    expect(await cluster.client.getState(id)).toMatchObject({ Status: "waiting", Places: [{ As: "start" }] });
+  });
+
+  test("a stop holds a run that got its place while no worker was there", async () => {
+    const defined = report({ concurrency: 1 });
+    await declare(defined);
+    const { id } = await cluster.client.start(defined, { tenant: "a" });
+    await cluster.client.setLimit("report", { concurrency: 0 });
+    await declare(defined);
+    expect(await limitOf(id)).toMatchObject({ Value: "0", Place: 1 });
+  });
+
+  test("the highest version sets a value, until it is removed", async () => {
+    const [first, second] = [report({ concurrency: 5 }), report({ version: 2, concurrency: 2 })];
+    await declare(second);
+    expect(await declare(first)).toEqual([expect.stringContaining("slct definition rm report 2")]);
+    expect(await cluster.client.listLimits()).toMatchObject([{ Value: "2" }]);
+    expect(await cluster.client.removeDefinition("report", { version: 2 })).toMatchObject([{ Version: "1" }]);
+    expect(await cluster.client.listLimits()).toMatchObject([{ Value: "5" }]);
+    expect((await failureOf(cluster.client.removeDefinition("report", { version: 2 }))).code).toBe("not_found");
+  });
+
+  test("the backlog of a version keeps its limit if the next version adds a key, and not if that has no limit", async () => {
+    const first = report({ concurrency: 1 });
+    await declare(first);
+    for (const id of ["1", "2"]) await cluster.client.start(first, { tenant: "a" }, { id });
+    await declare(first, report({ version: 2, concurrency: { keyField: "tenant", limit: 1 } }));
+    expect(await limitOf("report/2")).toMatchObject({ Value: "1", Place: 1 });
+    await declare(first, report({ version: 3 }));
+    expect(await limitOf("report/2")).toBeUndefined();
+  });
+
+  test("a list does not claim to know at which of several limits a run waits", async () => {
+    const defined = report({ concurrency: [{ keyField: "tenant", limit: 5 }, 1] });
+    for (const tenant of ["a", "b"]) await cluster.client.start(defined, { tenant });
+    const { Runs } = await cluster.client.listRuns({ status: "waiting" });
+    expect(Runs[0]?.Limit?.Message).toContain("key b, or for another of its limits");
+  });
+
+  test("no deployment lifts a stop, or deletes the value of a key", async () => {
+    const keyed = (limit: number) => report({ concurrency: { keyField: "tenant", limit } });
+    await declare(keyed(1));
+    await cluster.client.setLimit("report", { concurrency: 0 });
+    await cluster.client.setLimit("report", { concurrency: 9, key: "a" });
+    for (const next of [report({}), keyed(3)]) await declare(next);
+    expect(await cluster.client.listLimits()).toMatchObject([{ Value: "0", Declared: "3", Keys: [{ Value: "9" }] }]);
+  });
+
+  test("a type keeps its last 16 versions beyond the retention time, and a workflow without options has none", async () => {
+    await declare(process<Job>("plain", { version: 1 }, hang));
+    for (let Version = 1; Version <= 18; Version++)
+      await ask("PUT /definition/shop:report", { Version, Timeout: "1m" });
+    await cluster.advance("100 days");
+    const all = await cluster.client.listDefinitions();
+    expect([all.length, all[0]]).toEqual([16, { Type: "report", Version: "3", Timeout: 60, Limits: [] }]);
+    expect((await ask("DELETE /definition/shop:report?version=3")).status).toBe(200);
+    expect((await ask("GET /definition/shop:report")).body).toHaveProperty("Definitions.0.Version", "4");
+  });
+
+  test.for([
+    [{}, "either the version"],
+    [{ Version: 1, Timeout: 0 }, "Timeout must be"],
+    [{ Version: 1, Limits: [{ Kind: "rate", Value: 5 }] }, "not a rate"],
+    [{ Version: 1, Limits: [{ Kind: "concurrency", Value: 1, Key: "tenant" }] }, "name a field"],
+  ] as const)("%j is refused", async ([body, text]) => {
+    expect((await ask("PUT /definition/shop:report", body)).body.detail).toContain(text);
+  });
+
+  test("a worker declares its limits through a proxy that drops the headers of nodes", async () => {
+    const fetch: Fetch = async (url, init) => {
+      const { body, status, headers } = await cluster.fetch(url, init);
+      return new Response(body, { status, headers: [...headers].filter(([name]) => !name.startsWith("slct-")) });
+    };
+    const client = cluster.newClient({ fetch });
+    const running = worker({ processes: [report({ concurrency: 1 })], client, clock: cluster.time });
+    await cluster.advance("1s");
+    expect(await client.setLimit("report", { concurrency: 2 })).toMatchObject([{ Value: "2", Declared: "1" }]);
+    await cluster.complete(running.stop());
+  });
+
+  test("a worker warns of a child that needs the limit of its caller", async () => {
+    const concurrency = { name: "db", limit: 3 };
+    const child = report({ concurrency });
+    const parent = process<Job>("parent", { version: 1, concurrency }, (p, job) => p.call(child, job));
+    await cluster.client.start(parent, { tenant: "a" });
+    expect(await declare(parent, child)).toEqual([expect.stringContaining("both need the concurrency limit db")]);
+  });
+});
+
+describe("in cluster version 2", () => {
+  useTestCluster({ clusterVersion: 2 });
+
+  test("a worker says what its limits wait for, serves other workflows, and continues after the rise", async () => {
+    const [limited, plain] = [report({ concurrency: 1 }), process<Job>("plain", { version: 1 }, hang)];
+    for (const one of [limited, plain]) await cluster.client.start(one, { tenant: "a" }, { id: "1" });
+    const warnings: string[] = [];
+    quietWorker({ processes: [limited, plain], warn: (text) => void warnings.push(text) });
+    await cluster.advance("3s");
+    expect(warnings[0]).toContain("the limits of report need cluster version 3");
+    expect((await cluster.client.getRun("report/1")).Problem?.Message).toContain("Upgrade all nodes");
+    expect(await statusOf("plain/1")).toBe("waiting");
+    await (cluster.node as MemoryNode).rise(3);
+    await cluster.advance("1m");
+    expect(await cluster.client.listLimits()).toMatchObject([{ Value: "1" }]);
+    expect(await statusOf("report/1")).toBe("waiting");
+  });
+});

@@ -1,0 +1,226 @@
+/**
+ * A schema that transforms or is asynchronous is applied exactly once, whichever way a value takes.
+ */
+import { describe, expect, test } from "vitest";
+import type { ProcessRef } from "../../../../sdk/client.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import { accepts, activity, channel, external, Failure, implement, ingress } from "../../../../sdk/sdk.js";
+import { object, process, service, type ProcessContext, type StandardSchema } from "../../../../sdk/sdk.js";
+import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster({ alwaysReplay: true });
+
+/** `read` gives `undefined` for a wrong value. */
+function schema(read: (value: unknown) => unknown, isAsynchronous = false): StandardSchema {
+  const verdict = (given: unknown) => {
+    const value = read(given);
+    return value === undefined ? { issues: [{ message: "wrong" }] } : { value };
+  };
+  const later = (given: unknown) => new Promise((resolve) => setImmediate(resolve)).then(() => verdict(given));
+  return { "~standard": { version: 1, vendor: "test", validate: isAsynchronous ? later : verdict } };
+}
+
+const toCents = (euros: unknown) => (typeof euros === "number" ? euros * 100 : undefined);
+const rename = (given: unknown) => {
+  const name = (given as { first_name?: string }).first_name;
+  return name && { name };
+};
+const inPlace = (given: unknown) =>
+  typeof given === "object" ? Object.assign(given as object, { n: (given as { n: number }).n * 100 }) : undefined;
+const text = "2027-03-01T09:30:00.000Z";
+
+const kinds = [
+  { kind: "euros to cents", one: schema(toCents), outside: 3, code: 300, output: 300 },
+  { kind: "asynchronous", one: schema(toCents, true), outside: 3, code: 300, output: 300 },
+  {
+    kind: "in place",
+    one: schema(inPlace),
+    outside: { n: 3, note: null },
+    code: { n: 300, note: null },
+    output: { n: 300, note: null },
+  },
+  {
+    kind: "renamed",
+    one: schema(rename),
+    outside: { first_name: "A" },
+    code: { first_name: "A" },
+    output: { name: "A" },
+  },
+  {
+    kind: "text to Date",
+    one: schema((given) => (given === text ? new Date(text) : undefined)),
+    outside: text,
+    code: new Date(text),
+    output: new Date(text),
+  },
+];
+
+const run = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>
+  cluster.complete(cluster.client.result(await cluster.client.start(ref, input)));
+const hold = async (p: ProcessContext, value: unknown) => (await p.sleep("1s"), value);
+
+test("every handler gets the output of an asynchronous schema, from outside and from code", async () => {
+  const [one, outside, code, output] = [schema(toCents, true), 3, 300, 300];
+  const alone = process("alone", { version: 1 }, accepts(one, hold));
+  const shop = service("shop", { version: 1 }, { take: accepts(one, hold) });
+  const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
+  const task = activity<unknown, unknown>("tasks", "take", { accepts: one });
+  const refs = [alone, shop.handlers.take, box.of("a").take, task] as ProcessRef<unknown, unknown>[];
+  const caller = process("caller", { version: 1 }, async (p) => {
+    const results = [await p.spawn(external(box.of("a").take), outside, { startAt: p.now() + 1000 }).result];
+    for (const ref of refs) results.push(await p.call(ref, code), await p.call(external(ref), outside));
+    return results;
+  });
+  const processes = [alone, caller, ...shop.processes, ...box.processes, ...scheduler.processes];
+  const warnings: string[] = [];
+  quietWorker({ processes, activities: [implement(task, (value) => value)], warn: (one) => void warnings.push(one) });
+
+  for (const ref of refs) {
+    expect([await run(ref, code), await run(external(ref), outside)]).toEqual([output, output]);
+    await expect(run(external(ref), false)).rejects.toMatchObject({ name: "Failure", code: "invalid_value" });
+  }
+  expect(await run(caller, null)).toEqual(Array.from({ length: 9 }, () => output));
+
+  const bare = { name: "bare", handlers: { take: { name: "shop.take", version: "1" } } };
+  const handler = ingress({ services: [shop, bare], objects: [box], client: cluster.client, clock: cluster.time });
+  for (const path of ["/shop/take", "/bare/take", "/box/b/take"]) {
+    const request = new Request(`http://app${path}`, { method: "POST", body: JSON.stringify(outside) });
+    expect(await (await cluster.complete(handler(request))).text()).toBe(JSON.stringify(output));
+  }
+
+  const all = schedules(cluster.client);
+  await cluster.complete(all.set("code", alone, code, { every: "1d" }));
+  await cluster.complete(all.set("outside", external(alone), outside, { every: "1d" }));
+  for (const name of ["code", "outside"]) {
+    const id = (await cluster.complete(all.trigger(name))) as string;
+    expect(await cluster.complete(cluster.client.result(id))).toEqual(output);
+  }
+  expect(warnings.filter((warning) => !warning.includes("wrong"))).toEqual([]);
+});
+
+describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
+  test("a workflow and an object get the output", async () => {
+    const alone = process("alone", { version: 1 }, accepts(one, hold));
+    const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
+    quietWorker({ processes: [alone, ...box.processes] });
+    for (const ref of [alone, box.of("a").take])
+      expect([await run(ref, code), await run(external(ref), outside)]).toEqual([output, output]);
+  });
+
+  test("the caller of an activity gets the output, from its function and from outside", async () => {
+    const task = activity<boolean, unknown>("tasks", "give", { result: one });
+    let token = "";
+    quietWorker({ activities: [implement(task, (isLater, a) => (isLater ? ((token = a.token), a.pending()) : code))] });
+    expect(await run(task, false)).toEqual(output);
+    const started = await cluster.client.start(task, true);
+    await cluster.untilQuiescent();
+    await cluster.client.resolve(token, outside);
+    expect(await cluster.complete(cluster.client.result(started))).toEqual(output);
+  });
+
+  test("the receiver of a channel, an inbox and a stream gets the output", async () => {
+    const topic = channel<unknown>("topic", one);
+    const { id, result } = await start(async (p) => {
+      await p.step("publish", (step) => step.publish(topic, outside));
+      return hold(p, [await p.inbox(topic), await p.recv(topic)]);
+    });
+    await cluster.client.tell(id, topic, outside);
+    await cluster.complete(cluster.client.send(topic, outside, { wait: "1m" }));
+    expect(await cluster.complete(result())).toEqual([output, output]);
+    expect(await cluster.complete(listOf(cluster.client.subscribe(id, topic)))).toMatchObject([{ value: output }]);
+  });
+});
+
+test("code gives the output of a schema that renames and converts members, and no other value", async () => {
+  const validate = (given: unknown) => {
+    const { first_name, euros, at } = given as Record<string, unknown>;
+    const types = { first_name: typeof first_name === "string", euros: typeof euros === "number", at: at === text };
+    const issues = Object.entries(types).flatMap(([key, isRight]) =>
+      isRight ? [] : [{ message: "wrong", path: [key] }],
+    );
+    return issues.length > 0 ? { issues } : { value: { name: first_name, cents: toCents(euros), at: new Date(text) } };
+  };
+  const order: StandardSchema = { "~standard": { version: 1, vendor: "test", validate } };
+  const one = process("order", { version: 1 }, accepts(order, hold));
+  quietWorker({ processes: [one] });
+  const output = { name: "A", cents: 300, at: new Date(text) };
+  expect(await run(one, output)).toEqual(output);
+  for (const wrong of [
+    {},
+    { ...output, cents: "300" },
+    { ...output, name: undefined, nmae: "A" },
+    { ...output, at: 1 },
+  ])
+    await expect(run(one, wrong)).rejects.toMatchObject({ code: "invalid_value" });
+});
+
+test("a retry keeps the output, and applies the schema to an input that it has refused", async () => {
+  let [isAllowed, isUp, charges] = [false, false, 0];
+  const strict = schema((given) => (isAllowed ? toCents(given) : undefined));
+  const pay = accepts(strict, async (p: ProcessContext, cents) => {
+    await p.step("charge", () => void (charges += 1));
+    if (!isUp) throw new Failure("a child had a wrong input", { code: "invalid_value" });
+    return cents;
+  });
+  const one = process("pay", { version: 1 }, pay);
+  cluster.worker({ processes: [one], warn: () => undefined });
+  const { id } = await cluster.client.start(external(one), 3);
+  for (const mend of [() => (isAllowed = true), () => (isUp = true)]) {
+    await expect(cluster.complete(cluster.client.result(id))).rejects.toMatchObject({ code: "invalid_value" });
+    mend();
+    await cluster.client.retry(id);
+  }
+  expect(await cluster.complete(cluster.client.result(id))).toBe(300);
+  expect(charges).toBe(1);
+});
+
+test("the output is stored before the first step begins", async () => {
+  let finish: (() => void) | undefined;
+  const work = (p: ProcessContext) => p.step("work", () => new Promise<void>((resolve) => (finish = resolve)));
+  const one = process("pay", { version: 1 }, accepts(schema(toCents), work));
+  quietWorker({ processes: [one] });
+  const { id } = await cluster.client.start(external(one), 3);
+  await until(() => finish !== undefined);
+  const { Data } = await cluster.client.getState(id);
+  finish?.();
+  expect(Data).toMatchObject({ input: 300 });
+  expect(Data).not.toHaveProperty("raw");
+});
+
+test("the key of a limit is made of the output", async () => {
+  const keys = new Set<unknown>();
+  const concurrency = { limit: 1, key: (cents: unknown) => (keys.add(cents), "all") };
+  const one = process("pay", { version: 1, concurrency }, accepts(schema(toCents), hold));
+  quietWorker({ processes: [one] });
+  expect(await run(external(one), 3)).toBe(300);
+  await expect(run(external(one), "three")).rejects.toMatchObject({ code: "invalid_value" });
+  expect([...keys]).toEqual([300]);
+});
+
+test("a schema that only tidies is applied to the result of an activity", async () => {
+  const onlyName = schema((given) => ({ name: (given as { name: string }).name }));
+  const task = activity<null, unknown>("tasks", "user", { result: onlyName });
+  quietWorker({ activities: [implement(task, () => ({ name: "A", salary: 1 }))] });
+  expect(await run(task, null)).toEqual({ name: "A" });
+});
+
+test("a replay gets the verdicts that an asynchronous schema gave", async () => {
+  const taken = new Set<unknown>();
+  const fresh = (name: unknown) => (taken.has(name) ? undefined : (taken.add(name), name));
+  const names = channel<unknown>("names", schema(fresh, true));
+  const { id, result } = await start(async (p) =>
+    hold(p, [await p.inbox(names), (await failureOf(p.inbox(names))).code]),
+  );
+  for (const name of ["A", "A"]) await cluster.client.tell(id, "names", name);
+  expect(await cluster.complete(result())).toEqual(["A", "invalid_value"]);
+});
+
+test("a workflow refuses to send with an asynchronous schema before it stores anything", async () => {
+  const topic = channel<unknown>("topic", schema(toCents, true));
+  const { result } = await start(async (p) => {
+    const refusals = [await failureOf(p.tell(p.info.id, topic, "wrong")), await failureOf(p.send(topic, 3))];
+    const { tag } = await p.select({ told: p.inbox("topic"), sent: p.recv("topic"), nothing: p.after("1s") });
+    return [...refusals.map(({ code }) => code), tag];
+  });
+  expect(await cluster.complete(result())).toEqual(["not_durable", "not_durable", "nothing"]);
+});

@@ -1,0 +1,131 @@
+/** Schedules in virtual time, which begins on 1 January 2030. */
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { process } from "../../../sdk/sdk.js";
+import { scheduledAt, schedules, scheduler, type Schedules, type Timetable } from "../../../sdk/schedules.js";
+import { createTestCluster, type TestCluster } from "../../../testkit/testing.js";
+
+let begun: string[] = [];
+const report = process("report", { version: 1 }, async (p, takes: string) => {
+  await p.step("begin", () => void begun.push(new Date(p.now()).toISOString().slice(5, 16)));
+  await p.sleep(takes);
+  return takes;
+});
+
+const processes = [report, ...scheduler.processes];
+let cluster: TestCluster;
+let plans: Schedules;
+beforeEach(() => {
+  cluster = createTestCluster();
+  plans = schedules(cluster.client);
+  begun = [];
+});
+afterEach(() => cluster.close());
+
+const set = (takes: string, times: Timetable) => cluster.complete(plans.set("s", report, takes, times));
+/** What has begun since the last call. */
+const news = () => begun.splice(0).join(" ");
+
+test.for([
+  [{ cron: "*/20 * * * *" }, "1h", "01-01T00:20 01-01T00:40 01-01T01:00"],
+  [{ every: "30 min" }, "1h", "01-01T00:30 01-01T01:00"],
+  // 8 in the morning in New York, also when the clocks change on 10 March.
+  [{ cron: "0 8 9-11 3 *", timeZone: "America/New_York" }, "70 days", "03-09T13:00 03-10T12:00 03-11T12:00"],
+  // 2:30 comes twice on 27 October.
+  [{ cron: "30 2 27,28 10 *", timeZone: "Europe/Berlin" }, "302 days", "10-27T00:30 10-28T01:30"],
+  // There is no 2:30 on 31 March in Berlin.
+  [{ cron: "30 2 30,31 3 *", timeZone: "Europe/Berlin" }, "90 days", "03-30T01:30 03-31T01:00"],
+] as const)("%j", async ([times, time, expected]) => {
+  cluster.worker({ processes });
+  await set("0s", times);
+  await cluster.advance(time);
+  expect(news()).toBe(expected);
+});
+
+test.for([
+  ["skip", "01-01T01:00 01-01T04:00"],
+  ["allow", "01-01T01:00 01-01T02:00 01-01T03:00 01-01T04:00"],
+  ["queue", "01-01T01:00 01-01T03:30"],
+  ["cancel", "01-01T01:00 01-01T02:00 01-01T03:00 01-01T04:00"],
+] as const)("a run takes 2.5 hours: %s", async ([overlap, expected]) => {
+  cluster.worker({ processes });
+  await set("150 min", { cron: "0 * * * *", overlap });
+  await cluster.advance("245 min");
+  expect(news()).toBe(expected);
+});
+
+test.for([
+  ["one", "01-01T05:30 01-01T06:00"],
+  ["all", "01-01T05:30 01-01T05:30 01-01T05:30 01-01T05:30 01-01T05:30 01-01T06:00"],
+  ["none", "01-01T06:00"],
+] as const)("no worker for 5.5 hours: %s", async ([missed, expected]) => {
+  const first = cluster.worker({ processes });
+  await set("0s", { cron: "0 * * * *", missed, overlap: "allow" });
+  first.kill();
+  await cluster.advance("330 min");
+  cluster.worker({ processes });
+  await cluster.advance("40 min");
+  expect(news()).toBe(expected);
+});
+
+test("pause, resume, trigger, change, list and remove", async () => {
+  cluster.worker({ processes });
+  const list = async () => {
+    const all = [];
+    for await (const one of plans.list()) all.push(one);
+    return all;
+  };
+  await set("0s", { cron: "0 * * * *" });
+  const next = "2030-01-01T01:00:00.000Z";
+  expect(await list()).toEqual([{ name: "s", process: "report", cron: "0 * * * *", next }]);
+  await cluster.complete(plans.pause("s"));
+  await cluster.advance("90 min");
+  const run = await cluster.complete(plans.trigger("s"));
+  expect(await cluster.complete(cluster.client.result(run ?? ""))).toBe("0s");
+  expect(news()).toBe("01-01T01:30");
+  expect(await list()).toEqual([{ name: "s", process: "report", cron: "0 * * * *", last: run, paused: true }]);
+  await cluster.complete(plans.resume("s"));
+  await set("0s", { cron: "45 * * * *" });
+  await cluster.advance("1h");
+  expect(news()).toBe("01-01T01:45");
+  await cluster.complete(plans.remove("s"));
+  await cluster.advance("1 day");
+  expect([news(), await list()]).toEqual(["", []]);
+  await expect(cluster.complete(plans.pause("s"))).rejects.toMatchObject({ code: "not_found" });
+  await set("0s", { cron: "0 * * * *" });
+  await cluster.advance("1h");
+  expect(news()).toBe("01-02T03:00");
+});
+
+test.for([{}, { cron: "x" }, { cron: "0 0 30 2 *" }, { every: "1ms" }, { cron: "* * * * *", timeZone: "Mars/Base" }])(
+  "%j is refused at once",
+  async (times) => {
+    await expect(plans.set("s", report, "0s", times)).rejects.toThrow();
+  },
+);
+
+test("a run that was deleted does not hold up the next ones, and each trigger starts one", async () => {
+  cluster.worker({ processes });
+  await set("1 day", { every: "1h" });
+  const first = (await plans.trigger("s")) ?? "";
+  await cluster.untilQuiescent();
+  await cluster.client.deleteState(first, { force: true });
+  expect([first, undefined]).not.toContain(await plans.trigger("s"));
+});
+
+test("wrong rules and names that are too long for their runs are refused", async () => {
+  for (const wrong of [{ tz: "Asia/Tokyo" }, { overlap: "buffer" }, { missed: "some" }])
+    await expect(plans.set("s", report, "0s", { every: "1h", ...wrong } as Timetable)).rejects.toThrow(TypeError);
+  await expect(plans.set("s".repeat(160), report, "0s", { every: "1h" })).rejects.toMatchObject({ code: "bad_id" });
+});
+
+test("a run knows its time, even if it begins late", async () => {
+  const stamp = process("stamp", { version: 1 }, (p) => Promise.resolve(scheduledAt(p) ?? "none"));
+  const resultOf = (id = "") => cluster.complete(cluster.client.result(id));
+  cluster.worker({ processes });
+  await cluster.complete(plans.set("s", stamp, null, { every: "1h" }));
+  await cluster.advance("90 min");
+  cluster.worker({ processes: [stamp] });
+  expect(await resultOf("stamp/s-2030-01-01T01:00:00.000Z")).toBe(Date.parse("2030-01-01T01:00Z"));
+  expect(await resultOf(await cluster.complete(plans.trigger("s")))).toBeCloseTo(Date.parse("2030-01-01T01:30Z"), -4);
+  expect(await resultOf((await cluster.client.start(stamp, null)).id)).toBe("none");
+});

@@ -1,0 +1,91 @@
+/** What clients and workers store, byte for byte. Runs outlive releases, so a change here is a change of the format. */
+import { test } from "vitest";
+import { isRecord } from "../../../../sdk/values/options.js";
+import type { SentRequest } from "../../../../testkit/testing.js";
+import { checkTranscript } from "../../../datadriven.js";
+import { play } from "../relay.js";
+import { id, stories, type Story } from "../stories.js";
+
+/** Requests that timing decides: they take, keep and return locks. */
+const locking = /^\/(poll|lease)|\/(lock|extend|release)$/;
+
+/** Format 6. Workers of 0.2.0 leave such a run, so it is none of the stories that they take over. */
+const largeValues: Story = {
+  code({ sdk, step }) {
+    const child = sdk.process("child", { version: 1 }, (p, text: string) =>
+      p.loop([text], async (all, p) => (all.length === 4 ? p.done() : [...all, await step(p, `round ${all.length}`)])),
+    );
+    return { processes: [child], main: (p) => p.call(child, "x".repeat(5000), { id: "1" }) };
+  },
+  check: (client) => client.result(id),
+};
+
+/** Channels have only the fingerprints of these names. */
+const slashes: Story = {
+  code({ sdk }) {
+    const concurrency = { key: (repo: string) => repo, limit: 1 };
+    const child = sdk.process<string, string>("child", { version: 1, concurrency }, (p) =>
+      p.select({ yes: p.inbox("review/approved"), late: p.after("1s") }).then(({ tag }) => tag),
+    );
+    return { processes: [child], main: (p) => p.call(child, "acme/shop", { id: "1" }) };
+  },
+  check: (client) => client.result(id),
+};
+
+test("the requests that store something are those of stored.txt", async () => {
+  const written = new Map<string, string>();
+  for (const [name, story] of Object.entries({
+    ...stories,
+    "large values": largeValues,
+    "names with a slash": slashes,
+  })) {
+    const requests: SentRequest[] = [];
+    await play(story, {
+      first: "today",
+      second: "today",
+      client: "today",
+      onRequest: (request) => requests.push(request),
+    });
+    written.set(name, write(requests));
+  }
+  checkTranscript(import.meta.dirname, "stored.txt", (name) => written.get(name) ?? "no such story");
+});
+
+/** Sorted by path, because timing decides the order between runs. */
+function write(requests: readonly SentRequest[]): string {
+  const last = new Map<string, unknown>();
+  return requests
+    .map((request) => ({ ...request, path: decodeURIComponent(request.path.replace(/\?.*/, "")) }))
+    .filter(({ method, path }) => method !== "GET" && !locking.test(path))
+    .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
+    .map(({ method, path, body = "{}" }) => {
+      const { Data, ...others } = JSON.parse(body) as Record<string, unknown>;
+      const members = Object.entries(others).filter(([name]) => name !== "Lock");
+      const lines = members.sort().map(([name, value]) => `${name} ${JSON.stringify(value)}`);
+      const data = Data === undefined ? [] : [`Data ${changeOf(last.get(path), Data)}`];
+      if (Data !== undefined) last.set(path, Data);
+      return [`${method} ${path}`, ...data].join(" ") + (lines.length > 0 ? `\n    ${lines.join(" ")}` : "");
+    })
+    .join("\n")
+    .replace(/\.ts:\d+:\d+/g, ".ts:<line>")
+    .replace(/x{100,}/g, (padding) => `<${padding.length} x>`);
+}
+
+/** JSON in which `…n` stands for n members or items that are as in `before`, at the same place. */
+function changeOf(before: unknown, value: unknown): string {
+  const isList = Array.isArray(value);
+  if (isList ? !Array.isArray(before) : !isRecord(before) || !isRecord(value)) return JSON.stringify(value);
+  const old = Object.entries(before as object);
+  const parts: (string | number)[] = [];
+  for (const [at, entry] of Object.entries(value as object).entries()) {
+    const [name, member] = entry as [string, unknown];
+    const same = parts.at(-1);
+    if (JSON.stringify(entry) !== JSON.stringify(old[at])) {
+      const earlier = (before as Record<string, unknown>)[name];
+      parts.push(isList ? JSON.stringify(member) : `"${name}":${changeOf(earlier, member)}`);
+    } else if (typeof same === "number") parts[parts.length - 1] = same + 1;
+    else parts.push(1);
+  }
+  const text = parts.map((part) => (typeof part === "number" ? `…${part}` : part)).join();
+  return isList ? `[${text}]` : `{${text}}`;
+}
