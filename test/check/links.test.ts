@@ -9,7 +9,8 @@ import { listFiles, root } from "../tidy/sources.js";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 
-const pages = [...listFiles("*.md"), "llms.txt"];
+// The examples of a release link to the manual of that release.
+const pages = [...listFiles("*.md").filter((page) => !/^test\/released\/\d/.test(page)), "llms.txt"];
 const manual = pages.filter((page) => page.startsWith("docs/"));
 const internals = manual.filter((page) => /^docs\/(internals|decisions)\//.test(page));
 const forUsers = manual.filter((page) => !internals.includes(page));
