@@ -7,6 +7,7 @@ import type { State } from "../../../select/types.js";
 import { SlctError } from "../../../protocol/errors.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
 import { Dispatcher, type DispatcherOptions } from "../../../cluster/callbacks/dispatcher.js";
+import { receiverOf } from "../../../cluster/callbacks/receivers.js";
 import type { CallbackConfig } from "../../../cluster/config.js";
 import { onCleanUp } from "../cleanup.js";
 
@@ -25,8 +26,12 @@ export interface DispatcherFixture {
   readonly dispatcher: Dispatcher;
   readonly proposed: Command[];
   readonly ends: CallbackEnd[];
-  /** The free slots of each report. */
+  /** In cluster version 1: the free slots of each report. */
   readonly freed: number[];
+  /** How often the dispatcher has said that there may be room for another call. */
+  rooms(): number;
+  /** Takes a place and makes the call, as a node does with a state that it has claimed. */
+  call(claimed: HandOut): void;
   /** Resolves when `holds` is true. */
   until(holds: () => boolean): Promise<void>;
 }
@@ -41,6 +46,7 @@ export function openDispatcher(
   const proposed: Command[] = [];
   const ends: CallbackEnd[] = [];
   const freed: number[] = [];
+  let rooms = 0;
   const waiting = new Set<() => void>();
   const look = () => [...waiting].forEach((check) => check());
   const dispatcher = new Dispatcher({
@@ -63,6 +69,10 @@ export function openDispatcher(
       freed.push(slots);
       look();
     },
+    onRoom: () => {
+      rooms++;
+      look();
+    },
     onEnd: (end) => {
       ends.push(end);
       look();
@@ -80,7 +90,8 @@ export function openDispatcher(
       waiting.add(check);
       check();
     });
-  return { dispatcher, proposed, ends, freed, until };
+  const call = (claimed: HandOut) => dispatcher.call(claimed, dispatcher.receivers.started(receiverOf(claimed.state)));
+  return { dispatcher, proposed, ends, freed, rooms: () => rooms, call, until };
 }
 
 /** The lock of a hand-out that ends at `untilMs`. */

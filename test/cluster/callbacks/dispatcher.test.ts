@@ -6,7 +6,7 @@ import type { Command } from "../../../select/command.js";
 import type { Outcome } from "../../../select/outcome.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
 import type { CallbackConfig } from "../../../cluster/config.js";
-import { accepted, failed, handOut, lockUntil, openDispatcher, put, secret, sum } from "./dispatcher-fixture.js";
+import { accepted, failed, handOut, lockUntil, openDispatcher, put, secret } from "./dispatcher-fixture.js";
 import { cleanUp } from "../cleanup.js";
 import { receive, type Answerer } from "./receiver.js";
 
@@ -59,20 +59,21 @@ describe("the result of a call", () => {
     ["a state that was deleted", (_, res) => res.end("{}"), "lost", [put("a", "{}")], () => refusal("not_found")],
   ])("%s", async (_, answer, end, commands, decide) => {
     const receiver = await receive(answer);
-    const fixture = openDispatcher({}, decide);
-    fixture.dispatcher.take([handOut("a", receiver.url)]);
-    expect(fixture.freed).toEqual([]);
-    await fixture.until(() => fixture.freed.length === 1);
+    const fixture = openDispatcher({ slots: 1 }, decide);
+    fixture.call(handOut("a", receiver.url));
+    expect(fixture.dispatcher.receivers.isFull).toBe(true);
+    await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.ends).toEqual([end]);
     expect(fixture.proposed).toEqual(commands);
-    expect(fixture.freed).toEqual([1]);
+    expect(fixture.dispatcher.receivers.isFull).toBe(false);
   });
 
   it("is a failure, without a call, if the address is not allowed", async () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const fixture = openDispatcher({ allow: [] });
-    fixture.dispatcher.take([handOut("a", receiver.url), handOut("b", "nonsense")]);
-    await fixture.until(() => sum(fixture.freed) === 2);
+    fixture.call(handOut("a", receiver.url));
+    fixture.call(handOut("b", "nonsense"));
+    await fixture.until(() => fixture.rooms() === 2);
     expect(fixture.proposed.map((one) => one.kind === "callbackFailed" && one.error.split(":")[0])).toEqual([
       "callback_blocked",
       "bad_request",
@@ -86,8 +87,8 @@ describe("the result of a call", () => {
       throw new SlctError("forbidden", "no");
     };
     const fixture = openDispatcher({}, undefined, { render });
-    fixture.dispatcher.take([handOut("a", receiver.url)]);
-    await fixture.until(() => sum(fixture.freed) === 1);
+    fixture.call(handOut("a", receiver.url));
+    await fixture.until(() => fixture.rooms() === 1);
     expect([fixture.proposed, receiver.connections]).toEqual([[failed("a", "not called: forbidden: no", 100)], 0]);
   });
 
@@ -95,8 +96,8 @@ describe("the result of a call", () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const outages = [new SlctError("no_leader", ""), new SlctError("timeout", ""), new SlctError("overloaded", "")];
     const fixture = openDispatcher({}, () => outages.shift() ?? accepted);
-    fixture.dispatcher.take([handOut("a", receiver.url)]);
-    await fixture.until(() => fixture.freed.length === 1);
+    fixture.call(handOut("a", receiver.url));
+    await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.proposed).toEqual(Array.from({ length: 4 }, () => put("a", "{}")));
     expect(fixture.ends).toEqual(["put"]);
     expect(receiver.calls).toHaveLength(1);
@@ -107,7 +108,7 @@ describe("the result of a call", () => {
     const fixture = openDispatcher({}, ({ kind }) =>
       kind === "put" ? new SlctError("too_large", "no room") : accepted,
     );
-    fixture.dispatcher.take([handOut("a", receiver.url)]);
+    fixture.call(handOut("a", receiver.url));
     await fixture.until(() => fixture.ends.length === 1);
     expect(fixture.ends).toEqual(["failed"]);
     expect(fixture.proposed).toEqual([
@@ -124,8 +125,8 @@ describe("the result of a call", () => {
       return new SlctError("no_leader", "");
     };
     const fixture = openDispatcher({}, decide, { now: () => nowMs });
-    fixture.dispatcher.take([handOut("a", receiver.url, { lock: lockUntil("a", 1_060_000) })]);
-    await fixture.until(() => fixture.freed.length === 1);
+    fixture.call(handOut("a", receiver.url, { lock: lockUntil("a", 1_060_000) }));
+    await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.ends).toEqual(["lost"]);
     expect(fixture.proposed).toHaveLength(1);
   });
@@ -139,21 +140,35 @@ describe("the result of a call", () => {
       if (open.push(response) === 20) for (const one of open) one.end("{}");
     });
     const fixture = openDispatcher({ slots: 80 });
-    fixture.dispatcher.take(Array.from({ length: 20 }, (_, n) => handOut(`s${n}`, receiver.url)));
-    await fixture.until(() => sum(fixture.freed) === 20);
+    for (let n = 0; n < 20; n++) fixture.call(handOut(`s${n}`, receiver.url));
+    await fixture.until(() => fixture.rooms() === 20);
     process.off("warning", onWarning);
     expect(warnings).toEqual([]);
   });
 
-  it("a state whose lease is over is not called, and one whose lease ends soon is given back", async () => {
+  it.each([true, false])("asks for the state again only if the node has reserved a place: %s", async (isReserved) => {
     const receiver = await receive((_, response) => response.end("{}"));
-    const fixture = openDispatcher({}, () => accepted, { now: () => 1_000_000 });
-    const left = (id: string, ms: number) => handOut(id, receiver.url, { lock: lockUntil(id, 1_000_000 + ms) });
-    fixture.dispatcher.take([left("over", 0), left("nearly", 100), left("fresh", 59_000)]);
-    await fixture.until(() => fixture.ends.length === 3);
-    expect([...fixture.ends].sort()).toEqual(["givenBack", "lost", "put"]);
-    expect(fixture.proposed).toContainEqual({ kind: "unlock", id: "nearly", lock: "lock-nearly", delayMs: 0 });
-    expect(receiver.calls).toHaveLength(1);
+    const released: string[] = [];
+    const fixture = openDispatcher({}, undefined, { reserve: () => isReserved, release: (id) => released.push(id) });
+    fixture.call(handOut("a", receiver.url));
+    await fixture.until(() => fixture.rooms() === 1);
+    const again = isReserved ? { leaseMs: 60_000 } : undefined;
+    expect(fixture.proposed).toEqual([{ ...put("a", "{}"), again }]);
+    expect(released).toEqual(isReserved ? ["a"] : []);
+  });
+
+  it.each<[string, leftMs: number, CallbackEnd, Command[]]>([
+    ["is over is not called", 0, "lost", []],
+    ["ends soon is given back", 100, "givenBack", [{ kind: "unlock", id: "a", lock: "lock-a", delayMs: 0 }]],
+    ["is fresh is called", 59_000, "put", [put("a", "{}")]],
+  ])("a state whose lease %s, and its place is free again", async (_, leftMs, end, commands) => {
+    const receiver = await receive((_, response) => response.end("{}"));
+    const fixture = openDispatcher({ slots: 1 }, () => accepted, { now: () => 1_000_000 });
+    fixture.call(handOut("a", receiver.url, { lock: lockUntil("a", 1_000_000 + leftMs) }));
+    await fixture.until(() => fixture.ends.length === 1);
+    expect([fixture.ends, fixture.proposed]).toEqual([[end], commands]);
+    expect(receiver.calls).toHaveLength(end === "put" ? 1 : 0);
+    expect(fixture.dispatcher.receivers.isFull).toBe(false);
   });
 });
 
@@ -171,8 +186,8 @@ describe("the delay after a failure", () => {
   ])("of attempt %d, drawn %d, is %d ms", async (attempt, random, delayMs) => {
     const receiver = await receive((_, response) => response.writeHead(500).end());
     const fixture = openDispatcher({}, () => accepted, { random: () => random });
-    fixture.dispatcher.take([handOut("a", receiver.url, { attempt })]);
-    await fixture.until(() => fixture.freed.length === 1);
+    fixture.call(handOut("a", receiver.url, { attempt }));
+    await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.proposed).toEqual([failed("a", "answered 500", delayMs)]);
   });
 });
@@ -181,8 +196,8 @@ describe("a call", () => {
   it("carries the rendered state, signed", async () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const fixture = openDispatcher({}, () => accepted, { now: () => 1_763_683_200_999 });
-    fixture.dispatcher.take([handOut("order.17", receiver.url, { version: 12 })]);
-    await fixture.until(() => fixture.freed.length === 1);
+    fixture.call(handOut("order.17", receiver.url, { version: 12 }));
+    await fixture.until(() => fixture.rooms() === 1);
     const [call] = receiver.calls;
     expect(call?.body.toString()).toBe('{"ID":"order.17","Lock":"lock-order.17"}');
     const signed = `order%2E17:12.1763683200.${call?.body.toString()}`;
@@ -197,5 +212,52 @@ describe("a call", () => {
     const open = (change: Partial<CallbackConfig>) => () => openDispatcher(change);
     expect(open({ secrets: ["whsec_short"] })).toThrow("a webhook secret is");
     expect(open({ allow: ["no such thing"] })).toThrow("not a host name, address or network");
+  });
+});
+
+describe("a host counts as down", () => {
+  async function hostsDownAfterFive(url: string): Promise<number> {
+    const fixture = openDispatcher();
+    for (let n = 1; n <= 5; n++) {
+      fixture.call(handOut(`a${n}`, url));
+      await fixture.until(() => fixture.rooms() === n);
+    }
+    return fixture.dispatcher.receivers.hostsDown;
+  }
+
+  it("after five refused connections, but not after five responses with 500", async () => {
+    const receiver = await receive((_, response) => response.writeHead(500, { connection: "close" }).end());
+    const { url } = receiver;
+    expect(await hostsDownAfterFive(url)).toBe(0);
+    await receiver.close();
+    expect(await hostsDownAfterFive(url)).toBe(1);
+  });
+});
+
+describe("close", () => {
+  const givenBack = (id: string): Command => ({ kind: "unlock", id, lock: `lock-${id}`, delayMs: 0 });
+
+  it("waits for a call that is about to end, and gives back a state that is claimed later", async () => {
+    const answers: (() => void)[] = [];
+    const slow = await receive((_, response) => answers.push(() => response.end("{}")));
+    const fixture = openDispatcher();
+    fixture.call(handOut("a", slow.url));
+    await slow.until(1);
+    const closed = fixture.dispatcher.close();
+    fixture.call(handOut("b", slow.url));
+    answers.shift()?.();
+    await closed;
+    expect(fixture.proposed).toEqual([givenBack("b"), put("a", "{}")]);
+    expect(slow.calls).toHaveLength(1);
+  });
+
+  it("aborts a call that does not end, and gives the state back", async () => {
+    const hung = await receive(() => undefined);
+    const fixture = openDispatcher();
+    fixture.call(handOut("a", hung.url));
+    await hung.until(1);
+    await fixture.dispatcher.close();
+    expect(fixture.proposed).toEqual([givenBack("a")]);
+    expect(fixture.ends).toEqual(["givenBack"]);
   });
 });

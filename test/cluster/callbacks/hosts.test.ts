@@ -1,9 +1,24 @@
+/** In cluster version 1 the log chooses the states, and `Dispatcher.take` queues them. Later versions: claims.test.ts. */
 import { afterEach, describe, expect, it } from "vitest";
 import { accepted, handOut, lockUntil, openDispatcher, put, sum } from "./dispatcher-fixture.js";
 import { cleanUp } from "../cleanup.js";
 import { receive } from "./receiver.js";
 
 afterEach(cleanUp);
+
+it("a state keeps its slot until its result is in the log, unless its lease is over", async () => {
+  const receiver = await receive((_, response) => response.end("{}"));
+  const fixture = openDispatcher({}, () => accepted, { now: () => 1_000_000 });
+  const left = (id: string, ms: number) => handOut(id, receiver.url, { lock: lockUntil(id, 1_000_000 + ms) });
+  fixture.dispatcher.take([left("over", 0), left("nearly", 100), left("fresh", 59_000)]);
+  expect(fixture.freed).toEqual([1]);
+  await fixture.until(() => sum(fixture.freed) === 3);
+  expect([...fixture.ends].sort()).toEqual(["givenBack", "lost", "put"]);
+  expect(fixture.proposed).toEqual([
+    { kind: "unlock", id: "nearly", lock: "lock-nearly", delayMs: 0 },
+    put("fresh", "{}"),
+  ]);
+});
 
 describe("a host that does not answer", () => {
   it("gets a quarter of the slots; states that wait for it take none, and other hosts are called", async () => {
@@ -90,16 +105,6 @@ describe("a host that does not answer", () => {
     await fixture.until(() => fixture.ends.length === 9);
     expect(fixture.proposed.slice(7).map(({ kind }) => kind)).toEqual(["callbackFailed", "unlock"]);
   });
-
-  it("an answer of 500 does not count as silence", async () => {
-    const receiver = await receive((_, response) => response.writeHead(500).end());
-    const fixture = openDispatcher();
-    for (let n = 1; n <= 8; n++) {
-      fixture.dispatcher.take([handOut(`a${n}`, receiver.url)]);
-      await fixture.until(() => fixture.ends.length === n && sum(fixture.freed) === n);
-    }
-    expect(receiver.calls).toHaveLength(8);
-  });
 });
 
 describe("close", () => {
@@ -118,15 +123,5 @@ describe("close", () => {
     await fixture.until(() => fixture.ends.length === 3);
     expect(fixture.proposed.at(-1)).toMatchObject({ kind: "unlock", id: "c" });
     expect(fixture.freed).toHaveLength(announced);
-  });
-
-  it("aborts a call that does not end, and gives the state back", async () => {
-    const hung = await receive(() => undefined);
-    const fixture = openDispatcher();
-    fixture.dispatcher.take([handOut("a", hung.url)]);
-    await hung.until(1);
-    await fixture.dispatcher.close();
-    expect(fixture.proposed).toEqual([{ kind: "unlock", id: "a", lock: "lock-a", delayMs: 0 }]);
-    expect(fixture.ends).toEqual(["givenBack"]);
   });
 });
