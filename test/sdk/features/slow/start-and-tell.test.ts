@@ -1,16 +1,13 @@
 /** A message that starts its run if there is none. Over HTTP: test/api/slow/runs.test.ts. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { newestVersion } from "../../../../protocol/frozen/features.js";
 import type { Client, createClient } from "../../../../sdk/client.js";
 import * as sdk from "../../../../sdk/sdk.js";
-import type { MemoryNode } from "../../../../testkit/memory-node.js";
 import { explore, type TestCluster } from "../../../../testkit/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 type Released = typeof sdk & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Released;
-
-// Version 2 takes several requests, and so has the races. The one entry of version 3: test/runs/slow/one-entry.test.ts.
-useTestCluster({ namespace: undefined, clusterVersion: 2 });
 
 /** Takes messages until none waits. Its runs outlive their ID, in the list that `log` makes. */
 const log = sdk.process("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));
@@ -85,78 +82,113 @@ async function putBeside(item: string) {
   return started;
 }
 
-const requestsMax = 13;
-const rows = Object.keys(befores).flatMap((before) =>
-  Array.from({ length: before === "has ended" ? requestsMax : 8 }, (_, at) => [before, at + 1] as const),
-);
+interface Path {
+  readonly clusterVersion: number;
+  /** For each of `befores`: the requests after which a call stalls. */
+  readonly stalls: Record<string, number[]>;
+  readonly restartStalls: number[];
+  readonly workers: [string, typeof sdk][];
+}
 
-test.each(rows)("the run %s, and a try stalls after request %i: all tries store one message", async (before, last) => {
-  const old = await befores[before]?.();
-  const { client, goOn } = stalling(last);
-  const first = put(client, "a");
-  await cluster.untilQuiescent();
-  const { created } = await putBeside("a");
-  await put(cluster.client, "b");
-  goOn();
-  expect((await cluster.complete(first)).created).toBe(created);
-  quietWorker({ processes });
-  await cluster.advance("1m");
-  await put(cluster.client, "a");
-  await cluster.client.deleteState("session/1", { force: true });
-  for (const item of "ab") await put(cluster.client, item);
-  expect((await failureOf(cluster.client.getRun("session/1"))).code).toBe("not_found");
-  const { States } = await cluster.client.listStates({ type: "log" });
-  const all = await Promise.all(States.map(({ ID }) => cluster.client.result<string[]>(ID)));
-  expect(all.flat().sort()).toEqual(["a", "b", ...(old ?? [])]);
-});
+const upTo = (last: number) => Array.from({ length: last }, (_, at) => at + 1);
 
-test.each([4, 5, 6, 7, 8, 9])("a restart that stalls after request %i deletes no message of others", async (last) => {
-  await befores["has ended"]?.();
-  const { client, goOn } = stalling(last);
-  const first = put(client, "a");
-  await cluster.untilQuiescent();
-  quietWorker({ processes });
-  await putBeside("b");
-  await cluster.untilQuiescent();
-  goOn();
-  await cluster.complete(first);
-  expect((await cluster.complete(sessionsOf(cluster))).flat().sort()).toEqual(["a", "b", "old"]);
-});
+/** Today a call asks for the cluster version, reads the run and writes one entry. In version 2 it needs many requests. */
+const paths: Path[] = [
+  {
+    clusterVersion: newestVersion,
+    stalls: { "does not exist": [2, 3], "has no inbox yet": [2, 3], "has ended": [2, 3] },
+    restartStalls: [2, 3],
+    workers: [
+      ["0.2.0", released],
+      ["today", sdk],
+    ],
+  },
+  {
+    clusterVersion: 2,
+    stalls: { "does not exist": upTo(8), "has no inbox yet": upTo(8), "has ended": upTo(13) },
+    restartStalls: [4, 5, 6, 7, 8, 9],
+    workers: [["0.2.0", released]],
+  },
+];
 
-test("an inbox that waits for its run does not take the place of the start", async () => {
-  await cluster.client.makeChannel("session/1/~in/item", 10_000);
-  expect((await put(cluster.client, "a")).created).toBe(true);
-});
+describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, stalls, restartStalls, workers }) => {
+  useTestCluster({ namespace: undefined, clusterVersion });
+  const rows = Object.entries(stalls).flatMap(([before, lasts]) => lasts.map((last) => [before, last] as const));
 
-test("a run that ends without its first message is reported, and refuses the next", async () => {
-  const warnings: string[] = [];
-  const deaf = sdk.process("deaf", { version: 1 }, () => Promise.resolve());
-  cluster.worker({ processes: [deaf], warn: (text) => warnings.push(text) });
-  const tell = () => cluster.client.startAndTell(deaf, null, "item", 1, { id: "1" });
-  await tell();
-  await cluster.advance("1s");
-  expect(warnings).toEqual([expect.stringContaining("1 in inbox item")]);
-  expect((await failureOf(tell())).code).toBe("ended");
-  expect((await failureOf(cluster.client.startAndTell(deaf, null, "item", 1, {} as never))).code).toBe("bad_request");
-});
+  test.each(rows)(
+    "the run %s, and a try stalls after request %i: all tries store one message",
+    async (before, last) => {
+      const old = await befores[before]?.();
+      const { client, goOn } = stalling(last);
+      const first = put(client, "a");
+      await cluster.untilQuiescent();
+      const { created } = await putBeside("a");
+      await put(cluster.client, "b");
+      goOn();
+      expect((await cluster.complete(first)).created).toBe(created);
+      quietWorker({ processes });
+      await cluster.advance("1m");
+      await put(cluster.client, "a");
+      await cluster.client.deleteState("session/1", { force: true });
+      for (const item of "ab") await put(cluster.client, item);
+      expect((await failureOf(cluster.client.getRun("session/1"))).code).toBe("not_found");
+      const { States } = await cluster.client.listStates({ type: "log" });
+      const all = await Promise.all(States.map(({ ID }) => cluster.client.result<string[]>(ID)));
+      expect(all.flat().sort()).toEqual(["a", "b", ...(old ?? [])]);
+    },
+  );
 
-test.each([
-  ["0.2.0", released],
-  ["today", sdk],
-])("a worker of %s gets the messages, encrypted and behind a limit", async (_, { process, worker, encrypted }) => {
-  if (worker === sdk.worker) await (cluster.node as MemoryNode).rise(3);
-  const key = new Uint8Array(16);
-  const pair = process("pair", { version: 1, concurrency: 1 }, async (p) => [await p.inbox("a"), await p.inbox("a")]);
-  const client = cluster.newClient({ codec: sdk.encrypted(key) });
-  const tell = (id: string, text: string) =>
-    client.startAndTell({ name: "pair", version: "1" }, null, "a", text, { id });
-  for (const id of "12") await tell(id, "secret");
-  expect(JSON.stringify(await cluster.client.getState("pair/1"))).not.toContain("secret");
-  const options = { endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time, codec: encrypted(key) };
-  const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
-  const own = worker === sdk.worker ? client : released.createClient({ ...options, retry });
-  const running = worker({ client: own, clock: cluster.time, processes: [pair], codec: options.codec });
-  for (const id of "12") await tell(id, id);
-  for (const id of "12") expect(await client.result(`pair/${id}`)).toEqual(["secret", id]);
-  await running.stop();
+  test.each(restartStalls)("a restart that stalls after request %i deletes no message of others", async (last) => {
+    await befores["has ended"]?.();
+    const { client, goOn } = stalling(last);
+    const first = put(client, "a");
+    await cluster.untilQuiescent();
+    quietWorker({ processes });
+    await putBeside("b");
+    await cluster.untilQuiescent();
+    goOn();
+    await cluster.complete(first);
+    expect((await cluster.complete(sessionsOf(cluster))).flat().sort()).toEqual(["a", "b", "old"]);
+  });
+
+  test("an inbox that waits for its run does not take the place of the start", async () => {
+    await cluster.client.makeChannel("session/1/~in/item", 10_000);
+    expect((await put(cluster.client, "a")).created).toBe(true);
+  });
+
+  test("a run that ends without its first message is reported, and refuses the next", async () => {
+    const warnings: string[] = [];
+    const deaf = sdk.process("deaf", { version: 1 }, () => Promise.resolve());
+    cluster.worker({ processes: [deaf], warn: (text) => warnings.push(text) });
+    const tell = () => cluster.client.startAndTell(deaf, null, "item", 1, { id: "1" });
+    await tell();
+    await cluster.advance("1s");
+    expect(warnings).toEqual([expect.stringContaining("1 in inbox item")]);
+    expect((await failureOf(tell())).code).toBe("ended");
+    expect((await failureOf(cluster.client.startAndTell(deaf, null, "item", 1, {} as never))).code).toBe("bad_request");
+  });
+
+  // In version 2, only released workers begin runs that have limits.
+  test.each(workers)(
+    "a worker of %s gets the messages, encrypted and behind a limit",
+    async (_, { process, worker, encrypted }) => {
+      const key = new Uint8Array(16);
+      const pair = process("pair", { version: 1, concurrency: 1 }, async (p) => [
+        await p.inbox("a"),
+        await p.inbox("a"),
+      ]);
+      const client = cluster.newClient({ codec: sdk.encrypted(key) });
+      const tell = (id: string, text: string) =>
+        client.startAndTell({ name: "pair", version: "1" }, null, "a", text, { id });
+      for (const id of "12") await tell(id, "secret");
+      expect(JSON.stringify(await cluster.client.getState("pair/1"))).not.toContain("secret");
+      const options = { endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time, codec: encrypted(key) };
+      const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
+      const own = worker === sdk.worker ? client : released.createClient({ ...options, retry });
+      const running = worker({ client: own, clock: cluster.time, processes: [pair], codec: options.codec });
+      for (const id of "12") await tell(id, id);
+      for (const id of "12") expect(await client.result(`pair/${id}`)).toEqual(["secret", id]);
+      await running.stop();
+    },
+  );
 });
