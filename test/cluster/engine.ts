@@ -2,6 +2,7 @@
  * The real select engine, with its records in a map. A test decides when each command is applied, and can drop
  * commands.
  */
+import { firstVersion, newestVersion } from "../../protocol/frozen/features.js";
 import { SlctError } from "../../protocol/errors.js";
 import { Machine } from "../../select/machine.js";
 import type { Command } from "../../select/command.js";
@@ -39,8 +40,10 @@ export class Engine {
   readonly queue: Queued[] = [];
   readonly #listeners: ((applied: Applied, at: { index: number; command: Command }) => void)[] = [];
 
-  constructor() {
-    this.#apply({ kind: "configure", seed: new Uint8Array(16), settings });
+  constructor(version = newestVersion) {
+    // The first cluster version is not stored.
+    const stored = version === firstVersion ? settings : { ...settings, version };
+    this.#apply({ kind: "configure", seed: new Uint8Array(16), settings: stored });
   }
 
   readonly submit = (command: Command): Promise<Committed> => {

@@ -2,6 +2,7 @@
  * States with a callback: how long they are tried, and what users are told.
  */
 import { describe, expect, test } from "vitest";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import type { Command } from "../../select/command.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
@@ -18,7 +19,7 @@ interface Own {
 
 /** An engine with the state `a`, in this cluster version. */
 function open(version: number, more: object = {}, { retryMs, ...own }: Own = {}): TestEngine {
-  const engine = new TestEngine();
+  const engine = new TestEngine(version);
   engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...more, version } });
   engine.run(put("a", [now()], { ...own, callback: retryMs === undefined ? callback : { ...callback, retryMs } }));
   return engine;
@@ -48,22 +49,31 @@ function fail(engine: TestEngine, delayMs = 0, pause = false): string[] {
   return effects.flatMap((effect) => (effect.kind === "state" ? [effect.type] : []));
 }
 
-test.each([1, 2])("in cluster version %d, a state that a failure pauses has the event `state.paused`", (version) => {
-  const engine = open(version);
-  expect([fail(engine), fail(engine)]).toEqual([["state.released"], ["state.paused"]]);
-  engine.run({ kind: "resume", id: "a" });
-  expect(fail(engine, 0, true)).toEqual(["state.paused"]);
-});
+test.each([1, newestVersion])(
+  "in cluster version %d, a state that a failure pauses has the event `state.paused`",
+  (version) => {
+    const engine = open(version);
+    expect([fail(engine), fail(engine)]).toEqual([["state.released"], ["state.paused"]]);
+    engine.run({ kind: "resume", id: "a" });
+    expect(fail(engine, 0, true)).toEqual(["state.paused"]);
+  },
+);
 
 describe("a callback that fails is tried", () => {
   test.each<[string, number, object, Own, number]>([
     ["attemptsMax times in cluster version 1", 1, { attemptsMax: 10 }, { attemptsMax: 0 }, 10],
-    ["for callbackRetryMs", 2, { attemptsMax: 10, callbackRetryMs: dayMs }, {}, 25],
-    ["attemptsMax times, if that is all that is set", 2, { attemptsMax: 3, callbackRetryMs: null }, {}, 3],
-    ["as long as the process says", 2, { callbackRetryMs: null }, { retryMs: 5 * 3_600_000, attemptsMax: 0 }, 6],
-    ["once, if the process says so", 2, { attemptsMax: 10, callbackRetryMs: dayMs }, { retryMs: 0 }, 1],
-    ["as often as the process says", 2, { callbackRetryMs: dayMs }, { attemptsMax: 4 }, 4],
-    ["for ever, if the process says so", 2, { callbackRetryMs: dayMs }, { attemptsMax: 0 }, 100],
+    ["for callbackRetryMs", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, {}, 25],
+    ["attemptsMax times, if that is all that is set", newestVersion, { attemptsMax: 3, callbackRetryMs: null }, {}, 3],
+    [
+      "as long as the process says",
+      newestVersion,
+      { callbackRetryMs: null },
+      { retryMs: 5 * 3_600_000, attemptsMax: 0 },
+      6,
+    ],
+    ["once, if the process says so", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, { retryMs: 0 }, 1],
+    ["as often as the process says", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 4 }, 4],
+    ["for ever, if the process says so", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 0 }, 100],
   ])("%s", (_, version, more, own, calls) => {
     const engine = open(version, more, own);
     let made = 0;
@@ -74,7 +84,7 @@ describe("a callback that fails is tried", () => {
   });
 
   test("the time starts again after a put-back and after a resume", () => {
-    const engine = open(2, { callbackRetryMs: dayMs });
+    const engine = open(newestVersion, { callbackRetryMs: dayMs });
     fail(engine, dayMs - 1);
     engine.run(put("a", [now("2")], { lock: handOut(engine), callback }));
     expect(fail(engine, dayMs)).toEqual(["state.released"]);
@@ -85,7 +95,7 @@ describe("a callback that fails is tried", () => {
 });
 
 test("a state that its receiver accepts and does not put back says so, and is called less and less often", () => {
-  const engine = open(2, { callbackRetryMs: dayMs });
+  const engine = open(newestVersion, { callbackRetryMs: dayMs });
   const pauses: number[] = [];
   for (let n = 0; n < 3; n++) {
     handOut(engine);
@@ -105,7 +115,7 @@ test("a state that its receiver accepts and does not put back says so, and is ca
 describe("the callback of a paused state", () => {
   const other = { type: 1, uri: "http://y/" } as const;
   const patch = (more: object = {}): Command => ({ kind: "patch", id: "a", digest: "", callback: other, ...more });
-  const paused = (version = 2) => {
+  const paused = (version = newestVersion) => {
     const engine = open(version);
     fail(engine, 0, true);
     return engine;
@@ -144,7 +154,7 @@ describe("a node that puts back the answer of a callback", () => {
     put("a", selects, { lock, callback, again: { leaseMs: 5000 } });
 
   test("takes the state again in the same entry, if it is pending", () => {
-    const engine = open(2);
+    const engine = open(newestVersion);
     const answer = engine.answer(putBack(handOut(engine)));
     const { lock } = stateOf(engine);
     expect(answer).toMatchObject({ kind: "handOuts", handOuts: [{ state: { lock, attempt: 1 } }] });

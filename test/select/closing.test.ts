@@ -2,6 +2,7 @@
  * A channel where many wait is closed, or gets a buffer: from cluster version 2 on, one entry wakes a limited number of them.
  */
 import { expect, test } from "vitest";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import type { Chan, SelectSpec, State } from "../../select/types.js";
 import { releasedMax } from "../../select/select.js";
 import { now, poll, put, recv, ref, send, settings, TestEngine } from "./engine-fixture.js";
@@ -14,8 +15,7 @@ const sender = (value: string): SelectSpec => ({
 });
 
 function open(version: number): TestEngine {
-  const engine = new TestEngine();
-  if (version > 1) engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
+  const engine = new TestEngine(version);
   return engine;
 }
 
@@ -40,7 +40,7 @@ test.each([
   ["receivers", () => recv("c")],
   ["senders", (n: number) => sender(`${n}`)],
 ])("many %s get the same results, in pieces", (_, select) => {
-  const [before, after] = [open(1), open(2)];
+  const [before, after] = [open(1), open(newestVersion)];
   for (const engine of [before, after]) for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [select(n)]));
   before.answer(close);
   expect([resolved(before), before.census()["t"]]).toEqual([many, undefined]);
@@ -56,7 +56,7 @@ test.each([
 });
 
 test("a select with many cases counts as many", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   const cases = Array.from(
     { length: releasedMax / 2 },
     (_, n) => ({ op: "recv", chan: n === 0 ? "c" : `${n}` }) as const,
@@ -70,21 +70,21 @@ test("a select with many cases counts as many", () => {
 });
 
 test("a few are woken by the entry itself", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   for (let n = 0; n < releasedMax; n++) engine.answer(put(`s${n}`, [recv("c")]));
   expect(engine.run(close).effects.some(({ kind }) => kind === "waking")).toBe(false);
   expect(resolved(engine)).toBe(releasedMax);
 });
 
 test("the answer shows a channel where nobody waits", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv("c")]));
   expect(engine.answer(close)).toMatchObject({ chan: { recvq: { count: 0 }, sendq: { count: 0 }, closed: {} } });
   expect((engine.view.get("c\0c") as Chan).recvq.count).toBe(many - releasedMax);
 });
 
 test("for all others the channel is closed at once", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   engine.answer({ kind: "make", chan: "c", buffer: 1 });
   engine.answer(send());
   for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [sender(`${n}`)]));
@@ -104,7 +104,7 @@ test("for all others the channel is closed at once", () => {
 });
 
 test("several channels closed by one entry share its limit", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   for (const chan of ["a", "b", "c"])
     for (let n = 0; n < 150; n++) engine.answer(put(`${chan}${n}`, [{ ...recv(chan) }]));
   engine.answer(put("x", [now()], { close: ["a", "b", "c"].map((chan) => ({ chan })) }));
@@ -116,7 +116,7 @@ test("several channels closed by one entry share its limit", () => {
 });
 
 test("many senders fill a new buffer in pieces, and nobody overtakes them", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [sender(`${n}`)]));
   engine.answer({ kind: "make", chan: "c", buffer: many, keepWaiters: true });
   expect(resolved(engine)).toBe(releasedMax);
@@ -130,7 +130,7 @@ test("many senders fill a new buffer in pieces, and nobody overtakes them", () =
 });
 
 test("those who stop waiting meanwhile leave nothing behind", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv("c")]));
   engine.answer(close);
   for (let n = 0; n < many; n++) engine.answer({ kind: "delete", id: `s${n}`, force: true });
@@ -142,7 +142,7 @@ test("those who stop waiting meanwhile leave nothing behind", () => {
 });
 
 test("the cluster version never falls", () => {
-  const engine = open(2);
+  const engine = open(newestVersion);
   engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, attemptsMax: 7 } });
-  expect(engine.view.get("m")).toMatchObject({ settings: { attemptsMax: 7, version: 2 } });
+  expect(engine.view.get("m")).toMatchObject({ settings: { attemptsMax: 7, version: newestVersion } });
 });

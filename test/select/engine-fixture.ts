@@ -1,6 +1,7 @@
 /**
  * An engine that counts what it reads and writes, with short names for commands and answers.
  */
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, PutCommand } from "../../select/command.js";
@@ -41,8 +42,8 @@ export class TestEngine {
   nowMs = 1_000_000;
   index = 0;
 
-  constructor() {
-    this.run({ kind: "configure", seed: new Uint8Array(16), settings });
+  constructor(version = newestVersion) {
+    this.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
   }
 
   run(command: Command) {

@@ -1,5 +1,6 @@
 /** The stored form of commands that share an entry. */
 import { expect, test } from "vitest";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { decodeEntry, encodeEntry } from "../../cluster/codec.js";
 import type { Command } from "../../select/command.js";
 import { Machine } from "../../select/machine.js";
@@ -14,7 +15,11 @@ test("a stored group is read and applied", () => {
   const { origin, command } = decodeEntry(stored);
   expect(encodeEntry(origin, command)).toEqual(stored);
   const machine = new Machine(new MapView());
-  const configure: Command = { kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: 2 } };
+  const configure: Command = {
+    kind: "configure",
+    seed: new Uint8Array(16),
+    settings: { ...settings, version: newestVersion },
+  };
   machine.apply({ index: 1, nowMs: 1, command: configure });
   const outcomes = [{ ok: true }, { code: "not_found" }];
   expect(machine.apply({ index: 2, nowMs: 1, command }).outcome).toMatchObject({ answer: { outcomes } });

@@ -2,15 +2,15 @@
  * Journals of states: many entries are removed in pieces, and the limit.
  */
 import { expect, test } from "vitest";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { removedMax } from "../../select/chan.js";
 import { checkJournal, entriesOf, journalMax } from "../../select/journal.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
-import { now, put, settings, TestEngine } from "./engine-fixture.js";
+import { now, put, TestEngine } from "./engine-fixture.js";
 
-function open(version = 2): TestEngine {
-  const engine = new TestEngine();
-  engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
+function open(version = newestVersion): TestEngine {
+  const engine = new TestEngine(version);
   return engine;
 }
 

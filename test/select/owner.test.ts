@@ -2,6 +2,7 @@
  * Channels of states that are gone: they count as not there at once, and are removed in pieces.
  */
 import { expect, test } from "vitest";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { removedMax } from "../../select/chan.js";
 import { dueOf, keys } from "../../select/keys.js";
 import type { Deadline } from "../../select/timer.js";
@@ -10,8 +11,8 @@ import { put, recv, send, settings, TestEngine } from "./engine-fixture.js";
 
 const dayMs = 86_400_000;
 
-function open(version = 2, retentionMs = settings.retentionMs): TestEngine {
-  const engine = new TestEngine();
+function open(version = newestVersion, retentionMs = settings.retentionMs): TestEngine {
+  const engine = new TestEngine(version);
   engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, retentionMs, version } });
   return engine;
 }
@@ -40,7 +41,7 @@ test("many values go in several entries, and those of a new channel with the nam
 });
 
 test.each([0, 60_000])("with a retention of %d ms, channels of living states are not looked at all the time", (ms) => {
-  const engine = open(2, ms);
+  const engine = open(newestVersion, ms);
   engine.answer(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
   let looks = 0;
   for (const endMs = engine.nowMs + 10 * dayMs; engine.nowMs < endMs; looks++) {
@@ -100,7 +101,7 @@ test("the first owner that has ended makes room for a further one", () => {
 });
 
 test("W54 a shorter retention time counts for states that have ended, and for their channels", () => {
-  const engine = open(2, 10 * dayMs);
+  const engine = open(newestVersion, 10 * dayMs);
   const shorten = (settingsNow: object) =>
     engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...settingsNow } });
   engine.answer(put("a", [], { close: [{ chan: "c" }], own: ["c"] }));

@@ -2,8 +2,9 @@
  * Large states in one poll: from cluster version 2 on, it takes as many as fit.
  */
 import { expect, test } from "vitest";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { pollBytesMax } from "../../select/poll.js";
-import { now, poll, put, ref, settings, TestEngine } from "./engine-fixture.js";
+import { now, poll, put, ref, TestEngine } from "./engine-fixture.js";
 
 const data = Buffer.from(JSON.stringify("订".repeat(pollBytesMax / 8)));
 
@@ -11,9 +12,9 @@ test.each([
   [1, [10]],
   // The last one may go beyond the limit, so that one is always taken.
   [2, [3, 3, 3, 1]],
+  [newestVersion, [3, 3, 3, 1]],
 ])("in cluster version %i, polls for ten states get %j", (version, taken) => {
-  const engine = new TestEngine();
-  engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
+  const engine = new TestEngine(version);
   for (let n = 0; n < 10; n++) engine.answer(put(`s${n}`, [now()], { data }));
   const counts: number[] = [];
   for (let n = 1; n <= taken.length; n++) {

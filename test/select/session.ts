@@ -34,6 +34,13 @@ function splitRef(name: string): { readonly node: string; readonly epoch: number
   return match ? { node: match[1] ?? "", epoch: Number(match[2]) } : { node: "n1", epoch: 1 };
 }
 
+interface SessionOptions {
+  /** Whether the invariants are checked after every entry. It costs time in proportion to the records. Default: true. */
+  readonly checked?: boolean;
+  /** It replaces a lower cluster version in each `configure`. */
+  readonly versionMin?: number;
+}
+
 export class Session implements Names, Namer {
   readonly baseMs = baseMs;
   readonly view = new MapView();
@@ -44,10 +51,11 @@ export class Session implements Names, Namer {
   readonly #locks: string[] = [];
   readonly #refs = new Map<string, Ref>();
   readonly #checked: boolean;
+  readonly #versionMin: number | undefined;
 
-  /** @param checked whether the invariants are checked after every entry; it costs time in proportion to the records */
-  constructor({ checked }: { readonly checked: boolean } = { checked: true }) {
+  constructor({ checked = true, versionMin }: SessionOptions = {}) {
     this.#checked = checked;
+    this.#versionMin = versionMin;
   }
 
   /** Begins the cluster with a seed of 16 bytes and the settings of the transcripts. */
@@ -97,13 +105,20 @@ export class Session implements Names, Namer {
   }
 
   /** Applies one entry at the present log time. @throws Error when an invariant does not hold afterwards */
-  apply(command: Command): Applied {
+  apply(given: Command): Applied {
+    const command = this.#raised(given);
     this.#index += 1;
     const applied = this.#machine.apply({ index: this.#index, nowMs: this.#nowMs, command });
     for (const effect of applied.effects) if (effect.kind === "armed") this.#armed.set(effect.key, dueOf(effect.key));
     const problems = this.#checked ? checkInvariants(this.records()) : [];
     if (problems.length > 0) throw new InvariantError(problems.join("\n"));
     return applied;
+  }
+
+  #raised(command: Command): Command {
+    if (command.kind !== "configure" || this.#versionMin === undefined) return command;
+    const version = Math.max(command.settings.version ?? 1, this.#versionMin);
+    return { ...command, settings: { ...command.settings, version } };
   }
 
   #print(applied: Applied): readonly string[] {

@@ -4,7 +4,7 @@ import { Receivers, type Place } from "../../../cluster/callbacks/receivers.js";
 import type { Command } from "../../../select/command.js";
 import type { HandOut } from "../../../select/outcome.js";
 import type { State } from "../../../select/types.js";
-import { Engine, settings } from "../engine.js";
+import { Engine } from "../engine.js";
 import { ManualTime } from "../manual-time.js";
 
 const put = (id: string, uri: string): Command => ({
@@ -39,7 +39,6 @@ function open(names: readonly string[], slots = 8) {
     if (command.kind !== "claim" || !outcome.ok || outcome.answer.kind !== "handOuts") return;
     nodes.find(({ self }) => self === proposer)?.claims.onClaimed(command.ids, outcome.answer.handOuts);
   });
-  void engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: 2 } });
   for (const [at, node] of names.entries()) void engine.submit({ ...caller, ref: { node, epoch: 1, seq: at } });
   return { engine, time, nodes };
 }

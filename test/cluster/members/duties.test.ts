@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { firstVersion } from "../../../protocol/frozen/features.js";
 import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.js";
 import { Timers } from "../../../cluster/requests/timers.js";
 import { votersOf } from "../../../raft/configuration.js";
@@ -21,7 +22,7 @@ const promoteAfterMs = 1000;
 function open(wanted: Settings = settings, versions: Record<string, number> = {}) {
   const mesh = new Mesh(["n1", "n2", "n3"]);
   const { raft } = mesh.node("n1");
-  const engine = new Engine();
+  const engine = new Engine(firstVersion);
   const errors: string[] = [];
   const prepared = { yes: true };
   /** Members whose disks are nearly full. */

@@ -3,14 +3,13 @@ import { expect, test } from "vitest";
 import { packedBytesMax, withPackedJournal } from "../../../cluster/requests/journal-packing.js";
 import { readJournal } from "../../../cluster/requests/queries.js";
 import type { Raw } from "../../../select/types.js";
-import { Engine, settings } from "../engine.js";
+import { Engine } from "../engine.js";
 
 const rawOf = (text: string) => Buffer.from(JSON.stringify(text));
 
 /** The sizes of the entries in the log, and the first page that a reader gets. */
 function stored(add: readonly Raw[]) {
   const engine = new Engine();
-  void engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: 2 } });
   const command = withPackedJournal({ kind: "put", id: "a", digest: "", selects: [], journal: { add } });
   void engine.submit(command);
   const store = { get: (key: string) => engine.get(key), range: () => Promise.resolve([]) };

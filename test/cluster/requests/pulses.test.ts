@@ -1,11 +1,12 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { newestVersion } from "../../../protocol/frozen/features.js";
 import { Pulses, watchedMax } from "../../../cluster/requests/pulses.js";
 import { SlctError } from "../../../protocol/errors.js";
 import type { Pulse } from "../../../protocol/pulse.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
-import { Engine, settings } from "../engine.js";
+import { Engine } from "../engine.js";
 
 const w: Pulse = { worker: "w", prefixes: [""] };
 const [ofA, ofB] = [
@@ -14,9 +15,8 @@ const [ofA, ofB] = [
 ];
 
 /** The worker `w` holds `a/1` and `b/1`, and another one `a/2`. */
-function open(version = 2, first = w) {
-  const engine = new Engine();
-  void engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
+function open(version = newestVersion, first = w) {
+  const engine = new Engine(version);
   const world = { readMs: 0, told: [] as string[], errors: 0 };
   const pulses = new Pulses({
     store: { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
@@ -84,7 +84,7 @@ test("also many, and those that its poll gets meanwhile", async () => {
 });
 
 test("but only those that the token of the pulse may write", async () => {
-  const { after } = open(2, ofB);
+  const { after } = open(newestVersion, ofB);
   expect(await after(3500)).toEqual(["b/1"]);
 });
 
@@ -97,14 +97,14 @@ describe.for<[string, (pulses: Pulses, pulse: Pulse) => void]>([
     ["keep their own when a worker with a wider token dies", w, ofA, ["b/1"]],
     ["keep all that they may hold", ofB, w, []],
   ])("%s", async ([, dead, alive, ended]) => {
-    const { pulses, after } = open(2, dead);
+    const { pulses, after } = open(newestVersion, dead);
     for (let seconds = 0; seconds < 6; seconds++) await after(1000).then(() => hear(pulses, alive));
     expect(await after(0)).toEqual(ended);
   });
 });
 
 test("a closed connection counts only for the token of its pulses", async () => {
-  const { pulses, after } = open(2, ofB);
+  const { pulses, after } = open(newestVersion, ofB);
   pulses.hear(ofA);
   pulses.onHangUp(ofA);
   expect(await after(2500)).toEqual(["a/1"]);

@@ -9,7 +9,7 @@ import type { Command, CommandOf } from "../../../select/command.js";
 import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../select/inspect/workers.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
-import { Engine, settings } from "../engine.js";
+import { Engine } from "../engine.js";
 
 class World {
   readonly engine = new Engine();
@@ -17,7 +17,6 @@ class World {
   #polls = 0;
 
   constructor() {
-    this.apply({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: 2 } });
     this.engine.listen((applied, { command }) =>
       this.inspector.onApplied({ command, applied, nowMs: this.engine.nowMs }),
     );
