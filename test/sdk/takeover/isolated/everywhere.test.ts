@@ -9,7 +9,8 @@ const handovers = [
   ["0.2.0", "today", exits],
   ["today", "0.2.0", exits],
   ["0.3.0", "today", mainExits],
-  ["today", "0.3.0", mainExits],
+  ["0.4.0", "today", mainExits],
+  ["today", "0.4.0", ["crashes after a put-back"]],
 ] as const;
 
 describe.for(Object.entries(stories))("%s", ([, story]) => {
