@@ -3,8 +3,9 @@
  * and what would be right.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
+import { SlctError } from "../../protocol/errors.js";
 import { bodySchemas, type BodyName, type BodyOf } from "../bodies.js";
-import { fieldsOf } from "./fields.js";
+import { fieldsOf, typeOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
 import { refuse } from "./values.js";
 
@@ -44,8 +45,21 @@ export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: Jso
   // The bodies in a batch begin three levels down.
   const own =
     name === "BatchBody" || name === "LinesBody" ? { ...limits, jsonDepthMax: limits.jsonDepthMax + 3 } : limits;
-  const { value, ignored } = parseBody(bytes, own, fieldsOf(name));
-  return { body: checkBody(name, value), ignored };
+  const read = (skipsOwnFields: boolean) => {
+    const { value, ignored } = parseBody(bytes, own, fieldsOf(name), { skipsOwnFields });
+    return { body: checkBody(name, value), ignored };
+  };
+  try {
+    return read(false);
+  } catch (error) {
+    if (!(error instanceof SlctError) || error.code !== "bad_request") throw error;
+    // Only a refused body is read a second time, so that valid ones do not pay for it.
+    try {
+      return read(true);
+    } catch {
+      throw error;
+    }
+  }
 }
 
 /**
@@ -109,10 +123,6 @@ const names: Readonly<Record<string, string>> = {
 function typeNames(types: readonly string[]): string {
   const named = [...new Set(types)].flatMap((type) => names[type] ?? []);
   return named.length === 0 ? "null" : named.join(" or ");
-}
-
-function typeOf(value: unknown): string {
-  return Array.isArray(value) ? "array" : value === null ? "null" : typeof value;
 }
 
 function oneOf(values: readonly unknown[]): string {

@@ -18,6 +18,7 @@ export interface Field {
   readonly inside: "opaque" | "opaques" | "plain" | Fields;
   /** See {@link lenient}. */
   readonly isLenient: boolean;
+  readonly schema: Schema;
 }
 
 /** The names at one place of a body. */
@@ -83,7 +84,7 @@ const synonyms: readonly (readonly [string, string])[] = [
 
 /**
  * Fields whose names release 0.3.0 ignored. The bodies that it took stay valid, so a similar name (`Causes`) and a second
- * spelling (`class` after `Class`) are ignored too.
+ * spelling (`class` after `Class`) are ignored too, and so is a value that cannot be meant for the field: see {@link isMeantFor}.
  */
 const lenient: ReadonlySet<string> = new Set([
   ...["Error.Class", "Error.Frames", "Error.Cause"],
@@ -110,15 +111,21 @@ function build(schema: Schema, path: string, answerNames: readonly AnswerName[] 
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in member ? "[]" : ""}`;
     const { items } = member as Outline;
     const isLenient = lenient.has(place) || (lenient.has(name) && isAboutStates(schema));
-    if (items !== undefined && isUnknown(items)) return { name, isLenient, inside: "opaques" };
-    return { name, isLenient, inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain") };
+    if (items !== undefined && isUnknown(items)) return { name, isLenient, schema: member, inside: "opaques" };
+    return {
+      name,
+      isLenient,
+      schema: member,
+      inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain"),
+    };
   });
   const answers = answerNames.flatMap((name) => Object.keys(propertiesOf(answerSchemas[name])));
+  const anyCase = new Map(members.map((field) => [field.name.toLowerCase(), field]));
   return {
     path,
     exact: new Map(members.map((field) => [field.name, field])),
-    anyCase: new Map(members.map((field) => [field.name.toLowerCase(), field])),
-    answers: new Set(answers.map((name) => name.toLowerCase())),
+    anyCase,
+    answers: new Set(answers.map((name) => name.toLowerCase()).filter((name) => !anyCase.has(name))),
     isStrict: schema["additionalProperties"] === false,
   };
 }
@@ -126,6 +133,9 @@ function build(schema: Schema, path: string, answerNames: readonly AnswerName[] 
 /** Parts of a schema that lead to objects. */
 interface Outline {
   readonly $ref?: string;
+  readonly type?: string | readonly string[];
+  readonly enum?: readonly unknown[];
+  readonly required?: readonly string[];
   readonly items?: Schema;
   readonly anyOf?: readonly Schema[];
   readonly properties?: Readonly<Record<string, Schema>>;
@@ -146,6 +156,29 @@ function objectsOf(member: Schema, path: string): Fields | undefined {
 }
 
 // ---------------------------------------------------------------------------------------------------- other names
+
+/**
+ * Whether a value has the type of the schema, and in an object a name that is or resembles a field. Such a value may still be
+ * wrong, and is then refused: to ignore `"If": {"Lif": 3}` would make a change unconditional.
+ */
+export function isMeantFor(schema: Schema, value: unknown): boolean {
+  const { $ref, type, enum: values, anyOf, items, properties = {}, required } = schema as Outline;
+  if ($ref !== undefined) return isMeantFor(bodySchemas[$ref.split("/").at(-1) as BodyName], value);
+  if (anyOf !== undefined) return anyOf.some((one) => isMeantFor(one, value));
+  const types = values?.map(typeOf) ?? [type ?? typeOf(value)].flat();
+  if (!types.includes(typeOf(value))) return false;
+  if (Array.isArray(value)) return value.length === 0 || value.some((item) => isMeantFor(items ?? {}, item));
+  if (typeof value !== "object" || value === null || isUnknown(schema)) return true;
+  const names = Object.keys(value);
+  if (names.length === 0) return required === undefined;
+  return names.some((name) => nearest(name, Object.keys(properties)) !== undefined);
+}
+
+/** The name of its type in a JSON schema. */
+export function typeOf(value: unknown): string {
+  if (Array.isArray(value)) return "array";
+  return value === null ? "null" : typeof value;
+}
 
 /** An object that has other names than those of its fields. */
 export interface Oddity {
