@@ -1,9 +1,11 @@
 /**
  * `GET /state`: lists and counts states.
  */
-import type { StateQuery, Tally } from "../../cluster/node.js";
+import type { Node, StatePage, StateQuery, Tally } from "../../cluster/node.js";
 import { statuses } from "../../select/types.js";
 import type { CountsOut } from "../../protocol/answers.js";
+import { definitionPrefix } from "../../protocol/definitions.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
 import { lightened } from "../memory/lightened.js";
 import { stateChunks } from "../wire/answers.js";
@@ -24,10 +26,24 @@ export async function listStates(exchange: Exchange): Promise<Reply> {
 async function pageReply(exchange: Exchange, query: StateQuery): Promise<Reply> {
   const { node } = exchange.api;
   const index = node.appliedIndex;
-  const { states, cursor, tally } = await node.states(query);
+  const { states, cursor, tally } = await withoutDefinitions(node, query);
   const list = await listChunks(states, ({ state, data }) => stateChunks(lightened(exchange, state), data));
   const rest = JSON.stringify({ Cursor: cursorText(cursor), ...(tally && countsOut(tally)) });
   return chunks(200, [`{"States":`, ...list, `,${rest.slice(1)}`], index);
+}
+
+/** Workers store their definitions in states that no program has made. So only a prefix that names them lists and counts them. */
+async function withoutDefinitions(node: Pick<Node, "states">, query: StateQuery): Promise<StatePage> {
+  const page = await node.states(query);
+  const prefix = namespaceOf(query.prefix) + definitionPrefix;
+  if (prefix === query.prefix || !prefix.startsWith(query.prefix)) return page;
+  const states = page.states.filter(({ state }) => !state.id.startsWith(prefix));
+  const { tally } = page;
+  if (!tally?.counts.done) return { ...page, states };
+  const { cursor, ...filter } = query;
+  const definitions = await node.states({ ...filter, prefix, limit: 1, omitsData: true });
+  const done = Math.max(0, tally.counts.done - (definitions.tally?.counts.done ?? 0));
+  return { ...page, states, tally: { ...tally, counts: { ...tally.counts, done } } };
 }
 
 function queryOf(exchange: Exchange): StateQuery {
