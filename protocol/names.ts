@@ -100,9 +100,19 @@ export function carriesMessages(chan: unknown): boolean {
   return typeof chan === "string" && /\/(?:in|~in\/.+|p\/[\d.@]+\/[0-9a-f]{32})$/.test(chan);
 }
 
-/** The name of the request that has this channel. Undefined for other channels. */
-export function requestNameIn(chan: unknown): string | undefined {
-  return typeof chan === "string" ? /\/~in\/\?([^/]+)$/.exec(chan)?.[1] : undefined;
+/**
+ * The name of the request that has this channel. Undefined for other channels.
+ * @param signals names of signals of the run. The signal `?ready` has the same channel as the request `ready`
+ */
+export function requestNameIn(chan: unknown, signals?: readonly (string | undefined)[]): string | undefined {
+  const name = typeof chan === "string" ? /\/~in\/\?([^/]+)$/.exec(chan)?.[1] : undefined;
+  return signals instanceof Array && signals.includes(`?${name}`) ? undefined : name;
+}
+
+/** Those of the `signals` that this channel stands for, but whose names it does not tell. */
+export function hiddenSignalsOf(chan: string, signals: readonly string[]): string[] {
+  const part = /\/~in\/([^/]+)$/.exec(chan)?.[1] ?? "";
+  return part.startsWith("?") ? signals.filter((name) => name === part) : replacedIn(part, signals);
 }
 
 /** The run closes it with its answer to one request. */

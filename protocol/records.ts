@@ -8,8 +8,9 @@ import type { Json } from "./answers.js";
 import { notTakenText } from "./ask.js";
 import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "./format.js";
 import { itemsOut } from "./maps.js";
+import { replyKeyIn } from "./ask.js";
 import { resultOwner, cancelSelect } from "./frozen/names.js";
-import { inboxName, isAnswerOf, isInboxOf, replacedIn, requestNameIn, typeOf } from "./names.js";
+import { hiddenSignalsOf, inboxName, isAnswerOf, isInboxOf, requestNameIn, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "./operation.js";
 import { owedBy } from "./owed.js";
 import { letterOf, marks, readPlaceName } from "./run.js";
@@ -179,7 +180,7 @@ export function openWait(Op: string, cases: readonly CaseShape[], place: Place):
     const verb = verbOf(Op);
     if (verb === "take") return [];
     if (verb === "time" || verb === "default") return { Op: verb };
-    const [Inbox] = replacedIn(/\/~in\/([^/]+)$/.exec(String(Chan))?.[1] ?? "", place.run?.names ?? []);
+    const [Inbox] = hiddenSignalsOf(String(Chan), place.run?.names ?? []);
     return { Op: verb, Chan: Chan == null ? null : place.space + Chan, ...(Inbox !== undefined && { Inbox }) };
   });
   // `Cases` has no form for a take, so the name lists the cases.
@@ -197,7 +198,7 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
   const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
   if (first === undefined && cases.some(({ Op }) => Op === caseOps.time)) return { Kind: "sleep" };
   const receiver = first?.Op === caseOps.recv ? resultOwner(first.Chan) : undefined;
-  const request = second?.Op === caseOps.send ? requestNameIn(second.Chan) : undefined;
+  const request = second?.Op === caseOps.send ? requestNameIn(second.Chan, place.run?.names) : undefined;
   if (receiver !== undefined && request !== undefined)
     return { Kind: "request", Name: request, Child: place.space + receiver };
   const asked = resultOwner(second?.Chan);
@@ -233,7 +234,7 @@ function channelPurpose(
   { space, ownId, run }: Place,
 ): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
   if (one.Op !== caseOps.recv) return undefined;
-  const request = requestNameIn(one.Chan);
+  const request = requestNameIn(one.Chan, run?.names);
   if (request !== undefined) return { Kind: "request", Name: request };
   if (isInboxOf(ownId, String(one.Chan)))
     return { Kind: "message", Name: inboxName(ownId, String(one.Chan), run?.names) };
@@ -241,9 +242,17 @@ function channelPurpose(
   return child === undefined ? undefined : { Kind: "call", Name: typeOf(child), Child: space + child };
 }
 
-export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place: Place): Draft {
-  const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
+/** Workers of earlier releases have not noted a signal such as `?ready`. But unlike a request, its value names no caller. */
+function withSignalOf(wait: WaitEntry | undefined, cases: readonly CaseShape[], place: Place): Place {
+  const name = wait && requestNameIn(cases[wait.case]?.Chan);
+  if (name === undefined || !place.run || !wait?.data || wait.refusal || replyKeyIn(wait.data)) return place;
+  return { ...place, run: { ...place.run, names: [...(place.run.names ?? []), `?${name}`] } };
+}
+
+export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given: Place): Draft {
   const wait = readAs(entry, "wait");
+  const place = withSignalOf(wait, cases, given);
+  const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
   // The run has stopped waiting. A child may continue, so this is not the end of a call.
   if (wait === undefined)
     return {

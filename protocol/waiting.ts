@@ -18,7 +18,7 @@ import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly string[]): string | undefined {
   const owner = ownerOf(Chan ?? "");
   if (!Chan || owner === undefined || isOfLimit(Chan)) return undefined;
-  const request = requestNameIn(Chan);
+  const request = requestNameIn(Chan, names);
   if (request !== undefined)
     return Op === "send" ? `${owner} to take the request ${request}` : `the request ${request}`;
   if (isAnswerOf(owner, Chan)) return `the answer of ${owner}`;
@@ -53,13 +53,13 @@ export function isUnserved({ Partners }: WaitOut): boolean {
 export function inboxesOf(id: string, records: readonly RecordOut[]): { inbox: string; chan: string }[] {
   const cases = records.flatMap(({ Status, Cases = [] }) => (Status === "waiting" ? Cases : []));
   return cases.flatMap(({ Op, Chan, Inbox }) =>
-    Op === "recv" && Chan && isInboxOf(id, Chan) && !requestNameIn(Chan)
+    Op === "recv" && Chan && isInboxOf(id, Chan) && !requestNameIn(Chan, [Inbox])
       ? { inbox: Inbox ?? inboxName(id, Chan, []), chan: Chan }
       : [],
   );
 }
 
-/** The names of the inboxes in these waits whose channels have only a fingerprint. */
+/** The names of the inboxes in these waits that their channels do not tell. */
 export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
   return records.flatMap(({ Cases = [] }) => Cases.flatMap(({ Inbox }) => Inbox ?? []));
 }

@@ -4,7 +4,7 @@
  * The notes travel in the commits that happen anyway, and a replay needs none of them. With
  * `keep: "result"` a run keeps only its parent, the names of its inboxes, the steps that run, and when some selects began.
  */
-import { replacedIn } from "../../protocol/names.js";
+import { hiddenSignalsOf } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import { storedPast, withPast } from "../../protocol/past.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -55,9 +55,9 @@ export function waitNotes(run: Run, op: string): Notes {
 /** Each commit repeats these names. */
 const namesMax = 50;
 
-/** The channel of an inbox has only the fingerprint of a long name, or of one with a slash. */
+/** The channel of an inbox has only the fingerprint of a long name, or of one with a slash. With a leading `?`, it looks like that of a request. */
 export function noteInbox(run: Run, chan: string, name: string): void {
-  if (replacedIn(chan, [name]).length > 0)
+  if (hiddenSignalsOf(chan, [name]).length > 0)
     run.names = [...(run.names ?? []).filter((one) => one !== name), name].slice(-namesMax);
 }
 

@@ -108,7 +108,7 @@ function shortName({ Kind, Cases = [], Case }: RecordOut, name: string): string 
 
 function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
   if (Op === "time" || Op === "default") return Op === "time" ? "timer" : Op;
-  if (Op === "recv" && requestNameIn(Chan)) return `request ${requestNameIn(Chan)}`;
+  if (Op === "recv" && requestNameIn(Chan, [Inbox])) return `request ${requestNameIn(Chan)}`;
   if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `signal ${Inbox ?? Chan.slice(inboxPrefix(id).length)}`;
   const awaited = Op === "recv" ? resultOwner(Chan) : undefined;
   return awaited === undefined ? `${Op} ${Chan ?? "nil"}` : `result of ${awaited}`;
