@@ -4,8 +4,10 @@ PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package be
 """
 
 import importlib as _importlib
+import sys as _sys
 import typing as _typing
 
+from . import _star_import
 from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
@@ -124,8 +126,12 @@ __all__ = [
 
 # A type checker would accept any attribute. It knows `slct.openai` after `import slct.openai`.
 if not _typing.TYPE_CHECKING:
+    _PUBLIC = __all__
+    del __all__
 
     def __getattr__(name: str) -> object:
+        if name == "__all__":
+            return _star_import.names_for(_sys._getframe(1), _PUBLIC)
         if name != "openai":
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         return _importlib.import_module(".openai", __name__)

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Generator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import InitVar, dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
@@ -79,7 +79,7 @@ class Received:
     ok: bool
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Selected:
     """The result of a select. `tag` is the keyword of the case that has fired.
 
@@ -90,7 +90,34 @@ class Selected:
     tag: str
     value: Any
     ok: bool
-    headers: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
+    headers: Mapping[str, str] = field(default_factory=dict)
+    if not TYPE_CHECKING:
+        # It is an argument but no field, because programs unpack `astuple` of a client's select into three names.
+        headers: InitVar[Mapping[str, str] | None] = None
+
+        def __post_init__(self, *headers: Mapping[str, str] | None) -> None:
+            # A subclass that has the field passes no argument.
+            if headers:
+                object.__setattr__(self, "headers", headers[0] or {})
+
+    # The generated methods would tell this class from its subclass.
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Selected):
+            return NotImplemented
+        return (self.tag, self.value, self.ok) == (other.tag, other.value, other.ok)
+
+    def __hash__(self) -> int:
+        return hash((self.tag, self.value, self.ok))
+
+    def __repr__(self) -> str:
+        return f"Selected(tag={self.tag!r}, value={self.value!r}, ok={self.ok!r})"
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class SelectedInWorkflow(Selected):
+    """Its headers are a field, so they stay in the result of a workflow or in the state of a loop."""
+
+    headers: Mapping[str, str] = field(default_factory=dict)
 
 
 @overload

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
-from .._cases import Case, Place, Selected, write_need
+from .._cases import Case, Place, Selected, SelectedInWorkflow, write_need
 from .._decode import decode_received
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
@@ -107,10 +107,10 @@ async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None
     event = await wait(branch, operation, "select")
     tag = list(cases)[event["Case"]]
     if "Error" in event:
-        return Selected(tag, read_failure(event["Error"], operation.causes), False)
+        return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False)
     if event.get("Closed"):
-        return Selected(tag, event.get("Value"), False)
-    return Selected(tag, await _read(cases[tag], event, branch, operation), True, event.get("Headers") or {})
+        return SelectedInWorkflow(tag, event.get("Value"), False)
+    return SelectedInWorkflow(tag, await _read(cases[tag], event, branch, operation), True, event.get("Headers") or {})
 
 
 def _write(case: Case[Any]) -> Wire:
