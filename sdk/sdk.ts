@@ -25,7 +25,8 @@ export type { Client, RunHandle, Shape, StartedProcess, StartedRun } from "./cli
 export { workflow } from "./process/workflow.js";
 export type { LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./process/workflow.js";
 export { process } from "./process/definition.js";
-export type { AnyProcess, MigrationValues, ProcessDefinition, ProcessOptions } from "./process/definition.js";
+export type { DefinitionOptions, ProcessOptions } from "./process/definition.js";
+export type { AnyProcess, MigrationValues, ProcessDefinition } from "./process/definition.js";
 export type {
   Asked,
   Awaitable,

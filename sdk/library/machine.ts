@@ -9,7 +9,7 @@ import type { Case, Cases } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { carrying, warningsAbout } from "../values/options.js";
 import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "../process/context.js";
-import { process, type ProcessDefinition, type ProcessOptions } from "../process/definition.js";
+import { process, type DefinitionOptions, type ProcessDefinition } from "../process/definition.js";
 import { machineKinds } from "../process/options.js";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
@@ -163,17 +163,17 @@ function shown<T>(state: string, { vars }: LoopContext, event: Promise<T>): Prom
  */
 export function machine<Input, All extends Goto = never, Output = never>(
   name: string,
-  options: ProcessOptions<Input>,
+  options: DefinitionOptions<Input>,
   definition: NoInfer<[All] extends [never] ? never : StatesDefinition<Input, All, Output>>,
 ): ProcessDefinition<Input, Output>;
 export function machine<Input, Data, Output, Name extends string = string>(
   name: string,
-  options: ProcessOptions<Input>,
+  options: DefinitionOptions<Input>,
   definition: MachineDefinition<Input, Data, Output, Next<Data, Output, Name>> & { states: Record<Name, unknown> },
 ): ProcessDefinition<Input, Output>;
 export function machine<Input, Data, Output>(
   name: string,
-  options: ProcessOptions<Input>,
+  options: DefinitionOptions<Input>,
   definition: MachineDefinition<Input, Data, Output>,
 ): ProcessDefinition<Input, Output> {
   const { start, states, cancelled } = definition;

@@ -17,16 +17,22 @@ export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<In
    * has `migrate`.
    */
   readonly version: number | string;
-  /**
-   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
-   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
-   */
-  readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
+  /** Moves open runs of earlier versions to this one, and converts their input and loop state (`carry`). */
+  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
   /**
    * What a run keeps after its end. With `timeline` (default), it keeps its input, steps and times. With `result`, only
    * a failed run keeps its input and steps.
    */
   readonly keep?: "timeline" | "result";
+}
+
+/** What a definition takes. It differs from {@link ProcessOptions} because programs call the `migrate` of that type. */
+export interface DefinitionOptions<Input> extends Omit<ProcessOptions<Input>, "migrate"> {
+  /**
+   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
+   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
+   */
+  readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
 }
 
 /** The values that a migration gets, and may replace. */
@@ -84,7 +90,7 @@ export type AnyProcess = ProcessDefinition<never, unknown>;
  */
 export function process<Input = null, Output = void>(
   name: string,
-  options: ProcessOptions<Input>,
+  options: DefinitionOptions<Input>,
   run: ((p: ProcessContext, input: Input) => PromiseLike<Output>) & Accepting,
 ): ProcessDefinition<Input, Output> {
   return define(name, options, run, processKinds);
@@ -93,9 +99,9 @@ export function process<Input = null, Output = void>(
 /** @param kinds the options that cause no warning */
 export function define<Input, Output>(
   name: string,
-  options: ProcessOptions<Input>,
+  options: DefinitionOptions<Input>,
   run: ProcessDefinition<Input, Output>["run"] & Accepting,
-  kinds: KindsOf<ProcessOptions<Input>>,
+  kinds: KindsOf<DefinitionOptions<Input>>,
 ): ProcessDefinition<Input, Output> {
   checkProcessName(name);
   const version = String(options.version);

@@ -11,7 +11,7 @@ import { refOf } from "../values/start.js";
 import type { Accepting } from "./accepts.js";
 import type { Incoming, LoopContext, LoopDone, ProcessContext, Requested } from "./context.js";
 import type { MapOptions, Running, ScopeOptions } from "./context.js";
-import { define, type ProcessDefinition, type ProcessOptions } from "./definition.js";
+import { define, type DefinitionOptions, type ProcessDefinition } from "./definition.js";
 import { workflowKinds } from "./options.js";
 
 /** The `p` of a workflow. It accepts only the signals, requests and variables that the workflow declares. */
@@ -43,7 +43,7 @@ export type LabelNames<Vars> = {
 }[keyof Vars];
 
 /** The options of {@link workflow}. */
-export interface WorkflowOptions<Input, S extends Signals, R extends Requests, Vars> extends ProcessOptions<Input> {
+export interface WorkflowOptions<Input, S extends Signals, R extends Requests, Vars> extends DefinitionOptions<Input> {
   /** A schema for each signal that `run.tell` sends and `p.inbox` receives. */
   readonly signals?: S;
   /** The schemas `input` and `output` for each request that `run.ask` sends and `p.request` receives. */

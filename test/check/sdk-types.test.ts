@@ -304,6 +304,15 @@ describe("programs of earlier releases", () => {
     is<Awaited<ReturnType<Client["start"]>>>({ id: "twice/1", created: true });
     is<Awaited<ReturnType<Client["startAndTell"]>>>({ id: "twice/1", created: true });
   `,
+    "0.3.0-migrate.ts": `
+    const options: sdk.ProcessOptions<number> = { version: 2, migrate: (old) => ({ input: Number(old.input) }) };
+    is<number | undefined>(options.migrate?.({ version: "1", input: "1" }).input);
+    sdk.process("next", options, async (_, n) => n);
+  `,
+    "0.4.0-migrate.ts": `
+    sdk.process("next", { version: 2, migrate: true }, async () => 1);
+    sdk.workflow("next", { version: 2, migrate: true }, async () => 1);
+  `,
     "0.4.0-verbs.ts": `
     for (const run of [await client.start(twice, 1), await client.start<number>("twice", 1)]) {
       is<number>(await run.result().then((value) => value));
