@@ -3,6 +3,7 @@ import { deepStrictEqual } from "node:assert";
 import { z } from "zod";
 import type { Client } from "../../../sdk/client.js";
 import type { ObjectContext, ProcessContext, StandardSchema } from "../../../sdk/sdk.js";
+import { listOf } from "../cluster-fixture.js";
 import type { Programs } from "./changes.js";
 import { codeOf, main, type Stage } from "./stage.js";
 
@@ -206,6 +207,46 @@ export const mended: Programs = {
       worker({ processes: [sdk.workflow("job", { version: 1 }, code)] });
       await client.start(job, null, { id: "1" });
       return end("job/1");
+    },
+  },
+
+  "the states after one run of a workflow with a timeout": {
+    since: "0.3.0",
+    async run({ sdk, client, worker, end }) {
+      const timed = sdk.process("job", { version: 1, timeout: "1h" }, () => Promise.resolve(1));
+      worker({ processes: [timed] });
+      await client.start(timed, null, { id: "1" }).then(({ id }) => end(id));
+      const ids = (await listOf(client.states())).map(({ ID }) => ID);
+      const ofLimits = await client.countStates({ type: "slct.limit" });
+      return [ids, (await client.countStates()).Counts.done, ofLimits.Counts.done];
+    },
+  },
+  "the state of a definition, for a prefix that names it": {
+    since: "0.4.0",
+    async run({ sdk, client, worker, settle }) {
+      worker({ processes: [sdk.process("job", { version: 1, timeout: "1h" }, () => Promise.resolve(1))] });
+      await settle();
+      return (await listOf(client.states({ prefix: "slct.limit/~def/" }))).map(({ ID }) => ID);
+    },
+  },
+  "a signal whose name begins with a question mark, in the timeline": {
+    since: "0.3.0",
+    async run({ client, start, end }) {
+      const inboxes = async () => {
+        const { Records } = await client.getTimeline(main);
+        return Records.filter(({ Op }) => Op === "1").map(({ Kind, Name }) => `${Kind} ${Name}`);
+      };
+      await start((p) => p.inbox("?ready"));
+      const waiting = await inboxes();
+      await client.tell(main, "?ready", 1).then(() => end());
+      return [...waiting, ...(await inboxes())];
+    },
+    changes: {
+      today: {
+        from: ["request ready", "message ?ready"],
+        to: ["message ?ready", "message ?ready"],
+        wasWrong: "Only today's workers tell today's nodes that an open wait is for a signal.",
+      },
     },
   },
 

@@ -12,7 +12,7 @@ import { breaks, type Programs } from "../changes.js";
 import { errors } from "../errors.js";
 import { mended } from "../mended.js";
 import { operations } from "../operations.js";
-import { play } from "../stage.js";
+import { main, play, type Stage } from "../stage.js";
 import { values } from "../values.js";
 
 const programs = [values, errors, operations, mended].flatMap((table: Programs) => Object.entries(table));
@@ -82,6 +82,16 @@ describe("workers of 0.4.0 and of today continue each other's process", () => {
       ]),
     ).toEqual([1, 2, 7]);
   });
+});
+
+test("today's timeline tells a signal that a worker of 0.3.0 has received from a request", async () => {
+  const mixed = { ...releases["0.3.0"], createClient: releases.today.createClient };
+  const program = async ({ client, start, end }: Stage) => {
+    await start((p) => p.inbox("?ready"));
+    await client.tell(main, "?ready", 1).then(() => end());
+    return (await client.getTimeline(main)).Records[1];
+  };
+  expect(await play(program, mixed, {})).toMatchObject({ Kind: "message", Name: "?ready", Output: 1 });
 });
 
 describe.for(Object.entries(breaks))("each break of %s", ([version, rows]) => {
