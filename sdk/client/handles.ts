@@ -125,6 +125,7 @@ export interface HandleCalls {
     options?: StartOptions,
   ): Promise<StartedProcess<Output>>;
 
+  /** Does the same as for a `workflow()`, for a `process()` or a name. The compiler does not check the name of the signal. */
   startAndTell<Input, Output = Json, T = Json>(
     process: ProcessOnly<Input, Output> | string,
     input: Input,

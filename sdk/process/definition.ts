@@ -11,14 +11,18 @@ import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
 import { processKinds } from "./options.js";
 
 /** The version of a process, how to take over earlier ones, and its limits. */
-export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
+export interface DefinitionOptions<Input>
+  extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
   /**
    * Raise it when you change the steps, waits or calls of the code. An open run keeps its version, unless a newer one
    * has `migrate`.
    */
   readonly version: number | string;
-  /** Moves open runs of earlier versions to this one, and converts their input and loop state (`carry`). */
-  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
+  /**
+   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
+   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
+   */
+  readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
   /**
    * What a run keeps after its end. With `timeline` (default), it keeps its input, steps and times. With `result`, only
    * a failed run keeps its input and steps.
@@ -26,13 +30,9 @@ export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<In
   readonly keep?: "timeline" | "result";
 }
 
-/** What a definition takes. It differs from {@link ProcessOptions} because programs call the `migrate` of that type. */
-export interface DefinitionOptions<Input> extends Omit<ProcessOptions<Input>, "migrate"> {
-  /**
-   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
-   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
-   */
-  readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
+/** The options of {@link process} with a `migrate` that a program can call. */
+export interface ProcessOptions<Input> extends DefinitionOptions<Input> {
+  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
 }
 
 /** The values that a migration gets, and may replace. */

@@ -20,6 +20,8 @@ const manifest = { "package.json": `{ "type": "module" }` };
 const madeBySdk = ["Client", "ProcessContext", "LoopContext", "StepContext", "ActivityContext", "StepCall", "LimitsOf"];
 /** The type of 0.1.0 allowed any value here, but its nodes took only null. */
 const harmless = ".Spawn.Lock cannot be unknown";
+/** Programs of 0.3.0 call this member, and no type is both callable and `true`. `process()` itself takes both. */
+const conflicting = /^ProcessOptions\.migrate cannot be (true|false)$/;
 
 /** @param modules for each module of today, the old one among `files` */
 function typeBreaks(files: Files, modules: Files): string[] {
@@ -53,7 +55,7 @@ describe.for(readdirSync(released).filter((name) => /^\d/.test(name)))("release 
 
   test("types and signatures", () => {
     const { files, modules } = unpack(version, "declarations.json.gz") as Record<"files" | "modules", Files>;
-    expect(typeBreaks(files, modules).filter((one) => !one.endsWith(harmless))).toEqual([]);
+    expect(typeBreaks(files, modules).filter((one) => !one.endsWith(harmless) && !conflicting.test(one))).toEqual([]);
   });
 
   test("its programs compile", () => {
