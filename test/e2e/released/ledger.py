@@ -1,4 +1,4 @@
-"""A workflow that waits for two signals: `ledger.py ENDPOINT`. It runs with the package of 0.4.0 and with later ones."""
+"""A workflow that waits for two signals: `ledger.py ENDPOINT`. It runs with the package of 0.4.0 and later ones."""
 
 import sys
 

@@ -48,8 +48,8 @@ export function reportOf({ workflow }: Pick<typeof sdk, "workflow">, onStep: (na
     const scan = await step("scan", largeBytes);
     const stamp = await step("stamp", () => Uint8Array.of(0, 1, 255));
     p.vars["isReady"] = true;
-    const approver = await p.inbox<string>("approval");
-    const photo = await p.inbox<Uint8Array>("photo");
+    const approver = await p.inbox("approval");
+    const photo = await p.inbox("photo");
     await step("print", String);
     return { draft, text, scan, stamp, approver, photo };
   });
