@@ -113,28 +113,38 @@ describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () =>
     expect(lateStatuses).toContain(412);
     expect(lateStatuses).not.toContain(200);
   });
+});
+
+describe.runIf(needs("openssl", "python3.11"))("a cluster of 0.4.0 with tokens and TLS", () => {
+  beforeAll(async () => {
+    site = await startCluster("0.4.0", { clusterVersionMax: 3, hasSupport: true });
+  });
+  afterAll(() => site.close());
 
   test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
-    const { old, both, across, replaceWorker, expectEnd } = await startPrograms(site, "0.3.0");
+    // The Python worker stays at its release.
+    const python = site.startPython("0.4.0");
+    const { old, both, across, replaceWorker, expectEnd } = await startPrograms(site, "0.4.0");
     const replaceNodes = async (version: Version) => {
       for (const id of ids) await replaceNode(site, id, version);
     };
     await old.ask("schedule");
     // These runs wait during the upgrade and the way back.
     await both("begin");
-    await across(() => replaceWorker("today").then(() => replaceNodes("today")));
-    await across(() => replaceWorker("today"));
+    await across(() => replaceNodes("today"));
+    await across(() => replaceWorker("today").then(() => replaceWorker("today")));
     await site.slct("today", "backup", site.file("backup"));
-    await site.slct("0.3.0", "restore", "--check", "--from", site.file("backup"));
+    await site.slct("0.4.0", "restore", "--check", "--from", site.file("backup"));
     await across(async () => {
-      await replaceWorker("0.3.0");
-      await replaceNodes("0.3.0");
-      await replaceWorker("0.3.0");
+      await replaceWorker("0.4.0");
+      await replaceWorker("0.4.0");
+      await replaceNodes("0.4.0");
     });
     await both("finish");
     const ticks = effectsOf(site, "tick").length;
     await waitFor("a run of the schedule", () => effectsOf(site, "tick").length > ticks);
     await old.ask("unschedule");
+    await python.stop();
     await expectEnd();
   });
 });

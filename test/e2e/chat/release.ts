@@ -3,7 +3,7 @@ import { chatHandler, runAgent } from "../../../sdk/ai.js";
 import { DurableChatTransport } from "../../../sdk/ai/chat.js";
 import { activity, batch, createClient, debounce, process, worker } from "../../../sdk/sdk.js";
 
-export type Release = "0.3.0" | "today";
+export type Release = "0.3.0" | "0.4.0" | "today";
 
 /** 0.3.0 has `workflow` only by the name `process`. */
 const today = { activity, batch, chatHandler, createClient, debounce, DurableChatTransport, process, runAgent, worker };

@@ -20,7 +20,7 @@ const release = {} as Release;
 for (const file of files) Object.assign(release, await import(pathToFileURL(join(projectDir, file)).href));
 const client = release.createClient({ endpoints, namespace });
 const support = process.env["HAS_SUPPORT"]
-  ? await openSupport(version as "0.3.0" | "today", endpoints, dir)
+  ? await openSupport(version as "0.3.0" | "0.4.0" | "today", endpoints, dir)
   : undefined;
 
 process.on("disconnect", () => process.exit(1));

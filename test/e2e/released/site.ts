@@ -17,7 +17,7 @@ import { TestCluster } from "../harness.js";
 import type { Command } from "./customer.js";
 import { namespace } from "./shop.js";
 
-export type Version = "0.2.0" | "0.3.0" | "today";
+export type Version = "0.2.0" | "0.3.0" | "0.4.0" | "today";
 
 export interface SiteOptions {
   /** Nodes can go back to a release only while the cluster has a version that it knows. Default: 2. */

@@ -8,10 +8,12 @@ import { Site, type SiteOptions, type Version } from "./site.js";
 
 export const ids = ["n1", "n2", "n3"];
 
-export async function startCluster(version: Version, options?: SiteOptions): Promise<Site> {
+const clusterVersionOf = { "0.2.0": 2, "0.3.0": 2, "0.4.0": 3 };
+
+export async function startCluster(version: Exclude<Version, "today">, options?: SiteOptions): Promise<Site> {
   const site = await Site.open(options);
   await Promise.all(ids.map((id) => site.startNode(id, version)));
-  await untilClusterVersion(site, 2);
+  await untilClusterVersion(site, clusterVersionOf[version]);
   return site;
 }
 
