@@ -9,11 +9,11 @@ test("a crash at any write starts each run once", async () => {
   await explore([told, ...scheduler.processes], {
     runs: 0,
     scenario: async ({ client }) => {
-      await schedules(client).set("s", told, null, { every: "1h", overlap: "allow" });
+      await schedules(client).set("s", told, null, { every: "10m", overlap: "allow" });
       const runs = [];
       while (runs.length < 2) runs.push(await client.recv<string>("runs", { wait: "1 day" }));
-      const hours = [1, 2].map((hour) => ({ ok: true, value: `told/s-2030-01-01T0${hour}:00:00.000Z` }));
-      expect(runs).toMatchObject(hours);
+      const expected = [10, 20].map((minute) => ({ ok: true, value: `told/s-2030-01-01T00:${minute}:00.000Z` }));
+      expect(runs).toMatchObject(expected);
     },
   });
 });
@@ -21,13 +21,13 @@ test("a crash at any write starts each run once", async () => {
 test("a crash at any write keeps queued runs apart", async () => {
   const slow = process("slow", { version: 1 }, async (p) => {
     await p.send("runs", "begins");
-    await p.sleep("90m");
+    await p.sleep("15m");
     await p.send("runs", "ends");
   });
   await explore([slow, ...scheduler.processes], {
     runs: 0,
     scenario: async ({ client }) => {
-      await schedules(client).set("s", slow, null, { every: "1h", overlap: "queue" });
+      await schedules(client).set("s", slow, null, { every: "10m", overlap: "queue" });
       const events = [];
       while (events.length < 3) events.push((await client.recv<string>("runs", { wait: "1 day" })).value);
       expect(events).toEqual(["begins", "ends", "begins"]);

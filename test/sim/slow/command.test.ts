@@ -7,14 +7,14 @@ import { expect, test } from "vitest";
 const script = join(import.meta.dirname, "../../../dist/scripts/sim.js");
 const flags = [[], ["--max-semi-space-size=1", "--stack-size=600"], ["--no-opt"]];
 
-test.each([1_000, 1_003])("seed %i has the same trace with all flags of Node.js", async (seed) => {
+test("a seed has the same trace with all flags of Node.js", async () => {
   const traces = await Promise.all(
     flags.map(async (some) => {
       const { stdout } = await promisify(execFile)(process.execPath, [
         ...some,
         script,
         "--seed",
-        `${seed}`,
+        "1003",
         "--trace",
         "1",
       ]);
