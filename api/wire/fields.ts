@@ -171,7 +171,9 @@ export function isMeantFor(schema: Schema, value: unknown): boolean {
   if (typeof value !== "object" || value === null || isUnknown(schema)) return true;
   const names = Object.keys(value);
   if (names.length === 0) return required === undefined;
-  return names.some((name) => nearest(name, Object.keys(properties)) !== undefined);
+  // A condition on any field of a state, such as its `Status`, is meant as a condition too.
+  const known = Object.keys({ ...properties, ...(schema === bodySchemas.If && propertiesOf(answerSchemas.HandOut)) });
+  return names.some((name) => nearest(name, known) !== undefined);
 }
 
 /** The name of its type in a JSON schema. */

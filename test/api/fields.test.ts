@@ -135,6 +135,7 @@ describe("a program's own field with a name that release 0.3.0 ignored", () => {
 
   test.each<object>([
     { If: { Lif: 3 } },
+    { If: { Status: "done" } },
     { If: { Is: "closed" } },
     { Limit: { Count: "5" } },
     { Free: ["a", 1] },

@@ -2,7 +2,7 @@
  * Errors in process code that are no outcome: the process is paused with the line, and continues when it is mended.
  */
 import { describe, expect, test } from "vitest";
-import { channel, Failure, process, replay, type ProcessContext } from "../../../sdk/sdk.js";
+import { channel, Failure, process, replay, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -62,14 +62,14 @@ describe("W19 an error that is no Failure pauses the process, and no step runs a
   });
 });
 
-test("a value that does not fit the schema of a channel is refused, also for later code that would catch the error", async () => {
+test("a workflow refuses a value that does not fit the schema of a channel, also for later code that would catch the error", async () => {
   const whole = {
     validate: (value: unknown) =>
       Number.isInteger(value) ? { value: value as number } : { issues: [{ message: "not whole" }] },
   };
   const items = channel<number>("items", { "~standard": { version: 1, vendor: "test", ...whole } });
   const cart = (next: (p: ProcessContext) => PromiseLike<number>) =>
-    process<null, number>("cart", { version: 1 }, async (p) => (await next(p)) + (await next(p)));
+    workflow<null, number>("cart", { version: 1 }, async (p) => (await next(p)) + (await next(p)));
   const first = cluster.worker({ processes: [cart((p) => p.recv(items))], warn: () => undefined });
   const { id } = await cluster.client.start(cart(() => Promise.resolve(0)));
   await cluster.client.send("items", 0.5, { wait: "1m" });

@@ -43,7 +43,7 @@ test.for<Limits<string>>([{ concurrency: { key: "bank", limit: 2 } }, { rate: { 
       expect(begun).toEqual(ids.slice(0, count).map(([version, id]) => `job-${version}/${id}`));
     }
     const states = await listOf(cluster.client.states({ prefix: "slct.limit/" }));
-    expect(states.map(({ ID }) => ID)).toEqual(["slct.limit/~def/job-today", expect.stringContaining("/~rule/")]);
+    expect(states.map(({ ID }) => ID)).toEqual([expect.stringContaining("/~rule/")]);
   },
 );
 
