@@ -40,8 +40,7 @@ async function withoutDefinitions(node: Pick<Node, "states">, query: StateQuery)
   const states = page.states.filter(({ state }) => !state.id.startsWith(prefix));
   const { tally } = page;
   if (!tally?.counts.done) return { ...page, states };
-  const { cursor, ...filter } = query;
-  const definitions = await node.states({ ...filter, prefix, limit: 1, omitsData: true });
+  const definitions = await node.states(present({ ...query, prefix, cursor: undefined, limit: 1, omitsData: true }));
   const done = Math.max(0, tally.counts.done - (definitions.tally?.counts.done ?? 0));
   return { ...page, states, tally: { ...tally, counts: { ...tally.counts, done } } };
 }

@@ -31,11 +31,12 @@ type Paid = ReturnType<typeof paidOf>;
 const paidOf = ({ sdk }: Stage, schema: StandardSchema<unknown, number>) => sdk.channel("paid", schema);
 
 /** The schema of the receiver refuses 12.5 by mistake. Then it is corrected, and the run is resumed. */
-function tooStrict(receive: (p: ProcessContext, paid: Paid) => PromiseLike<unknown>) {
+function tooStrict(receive: (p: ProcessContext, paid: Paid) => PromiseLike<unknown>, { isAsync = false } = {}) {
   return async (stage: Stage) => {
     const { client, start, end } = stage;
     let isCorrected = false;
-    const schema = z.number().refine((amount) => isCorrected || Number.isInteger(amount));
+    const fits = (amount: number) => isCorrected || Number.isInteger(amount);
+    const schema = z.number().refine((amount) => (isAsync ? Promise.resolve(fits(amount)) : fits(amount)));
     await start((p) => receive(p, paidOf(stage, schema)));
     await client.send("paid", 12.5);
     const before = await end();
@@ -83,6 +84,12 @@ export const mended: Programs = {
     since: "0.3.0",
     run: tooStrict((p, paid) => p.recv(paid)),
     changes: undone(["paused", 12.5], ["waiting", "waiting"]),
+  },
+  "such a value with an asynchronous schema": {
+    since: "0.3.0",
+    run: tooStrict((p, paid) => p.recv(paid), { isAsync: true }),
+    // The verdict of such a schema is stored, so only code that catches the error, or a reset, lets the run continue.
+    changes: undone(["paused", "paused"], ["waiting", "waiting"]),
   },
   "such a value in a select with a signal": {
     since: "0.3.0",
