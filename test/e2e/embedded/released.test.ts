@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import type { Client } from "../../../sdk/client.js";
-import { worker, workflow } from "../../../sdk/sdk.js";
+import { typed, worker, workflow } from "../../../sdk/sdk.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
@@ -60,7 +60,7 @@ async function expectResult(client: Client, id: string, approver: string): Promi
 
 async function expectOpenRunToContinue(client: Client): Promise<void> {
   const steps: string[] = [];
-  const running = worker({ workflows: [reportOf({ workflow }, (name) => steps.push(name))], client });
+  const running = worker({ workflows: [reportOf({ typed, workflow }, (name) => steps.push(name))], client });
   try {
     await client.tell("report/open", "approval", "bob");
     await expectResult(client, "report/open", "bob");

@@ -37,8 +37,9 @@ export function largeBytes(word: string): Uint8Array {
  * A run that waits for `approval` has a large input, two large results of steps, and a large signal that it has not taken yet.
  * @param onStep hears of each step that executes
  */
-export function reportOf({ workflow }: Pick<typeof sdk, "workflow">, onStep: (name: string) => void) {
-  return workflow("report", { version: 1 }, async (p, draft: string) => {
+export function reportOf({ typed, workflow }: Pick<typeof sdk, "typed" | "workflow">, onStep: (name: string) => void) {
+  const signals = { approval: typed<string>(), photo: typed<Uint8Array>() };
+  return workflow("report", { version: 1, signals }, async (p, draft: string) => {
     const step = <T>(name: string, make: (word: string) => T) =>
       p.step(name, () => {
         onStep(name);
