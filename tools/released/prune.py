@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 PRIVATE = re.compile(r"\bslct\._[a-z][\w.]*")
-# An address at which the test has set up nothing. pruning.ts has the same pattern, and the reason.
+# An address at which the test has set up nothing. rules.ts has the same pattern, and the reason.
 FOREIGN_ADDRESS = re.compile(r"169\.254\.[\d.]+|127\.0\.0\.1:\d\b|(?<=//)\w+\.invalid\b")
 
 

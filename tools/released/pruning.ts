@@ -9,6 +9,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { isProduct, type Product } from "./product.js";
+import { foreignAddress, injectsFaults } from "./rules.js";
 import { bindingsOf, mentionsOf, namesDeclaredBy, parse, type Binding } from "./syntax.js";
 
 export interface Pruned {
@@ -38,12 +39,6 @@ interface Cuts {
   readonly names: ReadonlyMap<string, string>;
   readonly statements: ReadonlyMap<ts.Statement, string>;
 }
-
-/**
- * An address at which the test has set up nothing. It counts as internal, because a node or client that has a fault
- * would call it, and the result would depend on the machine. prune.py has the same pattern.
- */
-const foreignAddress = /169\.254\.[\d.]+|127\.0\.0\.1:\d\b|(?<=\/\/)\w+\.invalid\b/;
 
 const unknown: Pruned = {
   text: "",
@@ -82,7 +77,7 @@ export class Pruner {
     const bindings = bindingsOf(module).filter(({ path }) => existsSync(join(this.#root, path)));
     const imported = new Map<string, string>();
     for (const binding of bindings) {
-      const needs = this.#needsOf(binding);
+      const needs = injectsFaults(module.fileName, binding.name) ? binding.name : this.#needsOf(binding);
       if (needs !== undefined) imported.set(binding.local, needs);
     }
     const code = module.statements.filter((one) => !ts.isImportDeclaration(one) && !ts.isExportDeclaration(one));

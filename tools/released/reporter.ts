@@ -18,14 +18,16 @@ export function failureOfFile(file: string, message: string): Result {
 }
 
 export function reporter(report: string): Reporter {
+  const write = (result: Result) => appendFileSync(report, `${JSON.stringify(result)}\n`);
   return {
+    onTestModuleEnd(module) {
+      for (const result of resultsOf(module)) write(result);
+    },
     onTestRunEnd(modules, unhandled) {
       // A failed test leaves promises behind that nobody awaits. In any other file such an error is a failure itself.
       const failed = modules.filter((module) => module.state() === "failed").map(({ moduleId }) => moduleId);
       const unexplained = unhandled.filter((error) => !failed.includes(String(error["VITEST_TEST_PATH"])));
-      const results = modules.flatMap(resultsOf);
-      if (unexplained.length > 0) results.push(failureOfFile("(outside of the tests)", textOf(unexplained)));
-      for (const result of results) appendFileSync(report, `${JSON.stringify(result)}\n`);
+      if (unexplained.length > 0) write(failureOfFile("(outside of the tests)", textOf(unexplained)));
     },
   };
 }

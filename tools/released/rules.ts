@@ -15,16 +15,30 @@ export const leftOutFiles: readonly FileRule[] = [
   { reason: "injects faults or load", covers: ({ tier }) => tier === "faults" || tier === "faults:isolated" },
   // Of the other tiers, these repeat a story with a fault at each point or for a long time, or they kill or load nodes.
   { reason: "injects faults or load", covers: named(/-crash\.|\/flow\/crash|_crashes|survival|seeded/) },
-  { reason: "injects faults or load", covers: named(/endless|long-chat|\/bench\/|\/worker\/memory/) },
+  { reason: "injects faults or load", covers: named(/endless|long-chat|\/chat\/history|large-body|features\/large-values|bad-input|lost-hand-outs|\/bench\/|\/worker\/memory/) },
   { reason: "injects faults or load", covers: named(/\/e2e\/(disasters\/|(cluster|members|snapshot|sdk\/kill)\.)/) },
   { reason: "needs other people's software", covers: ({ tier }) => tier.startsWith("integrations") },
   // Today's own tests do so with the frozen builds of all releases.
-  { reason: "mixes releases", covers: named(/\/e2e\/.*upgrade|\/sdk\/(programs|takeover)\//) },
+  { reason: "mixes releases", covers: named(/\/e2e\/.*upgrade|\/cli\/day\.|\/sdk\/(programs|takeover)\//) },
   {
     reason: "packs or inspects the repository",
     covers: named(/^test\/deploy\/|\/embedded\/package\.|_wheel\.py$|reference\.|\/compatibility\//),
   },
 ];
+
+/**
+ * An address at which the test has set up nothing. The test is cut, because a node or client that has a fault
+ * would call it, and the result would depend on the machine. prune.py has the same pattern.
+ */
+export const foreignAddress = /169\.254\.[\d.]+|127\.0\.0\.1:\d\b|(?<=\/\/)\w+\.invalid\b/;
+
+/**
+ * Whether an import is cut like an internal name. `explore` repeats a story with a fault at each of its points, which
+ * takes most of the time of a file. Its own tests stay.
+ */
+export function injectsFaults(path: string, name: string): boolean {
+  return name === "explore" && !path.startsWith("test/sdk/testing/");
+}
 
 /** Tests that fail by an assertion about something which is no public interface. */
 export interface TestRule {
@@ -91,7 +105,9 @@ export const notPublic: readonly TestRule[] = [
   },
   {
     asserts: "the paths of the files in the package",
-    tests: releases.flatMap((release) => testsOf(release, { "test/sdk/types.test.ts": ["W49 no declaration has"] })),
+    tests: releases.flatMap((release) => testsOf(release, {
+"test/sdk/commonjs.test.ts": ["slct/ai loads with require"],
+"test/sdk/types.test.ts": ["W49 no declaration has"] })),
   },
   {
     asserts: "that a client works with older nodes, although nodes are upgraded first",

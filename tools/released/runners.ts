@@ -24,6 +24,9 @@ const vitest: Runner = {
   name: "vitest",
   prepare(places, files, report) {
     const config = join(places.root, "released.config.mjs");
+    // After SIGINT vitest ends at once, and a worker that is in a test would finish its file.
+    const guard = `globalThis.guard ??= process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));`;
+    writeFileSync(join(places.root, "released.setup.ts"), guard);
     writeFileSync(config, configOf(places, files, report));
     const program = join(places.repository, "node_modules/vitest/vitest.mjs");
     return [process.execPath, program, "run", "--config", config, "--configLoader", "native"];
@@ -94,7 +97,7 @@ function configOf({ root, today }: Places, files: readonly TestFile[], report: s
     const cacheDir = ${json(join(root, ".vite"))};
     const test = {
       provide: { excused: [] },
-      setupFiles: ["test/setup.ts"],
+      setupFiles: ["released.setup.ts", "test/setup.ts"],
       maxWorkers: ${availableParallelism()},
       testTimeout: 300_000,
       hookTimeout: 120_000,

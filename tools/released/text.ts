@@ -28,7 +28,7 @@ export function selectionText(release: Release, files: readonly TestFile[]): str
   const cut = files.flatMap(({ cutTests }) => cutTests).length;
   const running = files.length - reasons.length;
   return [
-    `${release}: ${running} of ${files.length} files run, without ${cut} tests in them that need internals`,
+    `${release}: ${running} of ${files.length} files run, with ${cut} tests cut from them`,
     ...[...new Set(reasons)]
       .sort()
       .map((reason) => `  ${reasons.filter((one) => one === reason).length} left out: ${reason}`),
