@@ -35,6 +35,19 @@ export const corrections: readonly Correction[] = [
     why: "While a proxy refused the result of a step with 413, the step ran again and again. The run is now paused.",
     tests: testsOf("0.3.0", { "test/sdk/worker/refusals.test.ts": ["after put-backs got a page with 413"] }),
   },
+  {
+    kind: "lost data",
+    why: "A process() dropped an acknowledged value of a channel if its schema refused it. It pauses again, as in 0.3.0.",
+    tests: testsOf("0.4.0", { "test/sdk/process/bugs.test.ts": ["a value that does not fit the schema of a channel"] }),
+  },
+  {
+    kind: "contradicted its manual",
+    why: "Programs of 0.3.0 were promised to work, but their retry after a correction of the code was refused. It runs again.",
+    tests: testsOf("0.4.0", {
+      "test/sdk/features/once.test.ts": ["a retry > is refused if it would repeat nothing"],
+      "test/sdk/features/owed.test.ts": ["a retry that would repeat nothing is refused"],
+    }),
+  },
 ];
 
 /** A break of the promise to earlier programs that is known and not yet mended. */

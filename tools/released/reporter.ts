@@ -45,7 +45,11 @@ function resultsOf(module: TestModule): Result[] {
 }
 
 function textOf(errors: readonly SerializedError[]): string {
-  return errors
-    .flatMap(({ stack, message, diff }) => [stack ?? message, typeof diff === "string" ? diff : []].flat())
-    .join("\n");
+  const lines = [];
+  for (const { message, stack = "", diff } of errors) {
+    // The stack of a timeout lacks its message.
+    lines.push(stack.includes(message) ? stack : `${message}\n${stack}`);
+    if (typeof diff === "string") lines.push(diff);
+  }
+  return lines.join("\n");
 }

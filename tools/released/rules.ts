@@ -15,7 +15,12 @@ export const leftOutFiles: readonly FileRule[] = [
   { reason: "injects faults or load", covers: ({ tier }) => tier === "faults" || tier === "faults:isolated" },
   // Of the other tiers, these repeat a story with a fault at each point or for a long time, or they kill or load nodes.
   { reason: "injects faults or load", covers: named(/-crash\.|\/flow\/crash|_crashes|survival|seeded/) },
-  { reason: "injects faults or load", covers: named(/endless|long-chat|\/chat\/history|large-body|features\/large-values|bad-input|lost-hand-outs|\/bench\/|\/worker\/memory/) },
+  {
+    reason: "injects faults or load",
+    covers: named(
+      /endless|long-chat|\/chat\/history|large-body|features\/large-values|bad-input|lost-hand-outs|\/bench\/|\/worker\/memory/,
+    ),
+  },
   { reason: "injects faults or load", covers: named(/\/e2e\/(disasters\/|(cluster|members|snapshot|sdk\/kill)\.)/) },
   { reason: "needs other people's software", covers: ({ tier }) => tier.startsWith("integrations") },
   // Today's own tests do so with the frozen builds of all releases.
@@ -50,6 +55,10 @@ export const notPublic: readonly TestRule[] = [
   {
     asserts: "the wording of a message",
     tests: testsOf("0.3.0", {
+      "test/e2e/cli/dev.test.ts": ["the three lines of `slct dev`"],
+      "test/e2e/cli/why.test.ts": ["pending, running, paused and failed", "a circle of plain states and their"],
+      "test/e2e/sdk/places.test.ts": ["the line of the built file"],
+      "test/e2e/sdk/tutorial.test.ts": ["the commands of the tutorial"],
       "test/sdk/client/not-ready.test.ts": ["W17 not_ready: ", "a process that no worker takes", "without a wait"],
       "test/sdk/features/options.test.ts": ["a definition with { concurency", "machines, their", "a client and its"],
       "test/sdk/process/bugs.test.ts": ["a bug in a loop is still one"],
@@ -73,21 +82,17 @@ export const notPublic: readonly TestRule[] = [
   },
   {
     asserts: "the data, states or channels that the SDK stores for itself",
-    tests: testsOf("0.3.0", {
-      "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
-      "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
-      "test/sdk/features/limits.test.ts": [
-        "concurrency; a",
-        "concurrency by key; a",
-        "rate; a",
-        "rate by key; a",
-        "both; a",
-      ],
-      "test/sdk/process/leaving.test.ts": [
-        "channels of processes that are forgotten > are deleted with the last",
-        "channels of processes that are forgotten > so that another process",
-      ],
-    }),
+    tests: [
+      ...testsOf("0.3.0", {
+        "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
+        "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
+        "test/sdk/process/leaving.test.ts": [
+          "channels of processes that are forgotten > are deleted with the last",
+          "channels of processes that are forgotten > so that another process",
+        ],
+      }),
+      ...testsOf("0.4.0", { "test/sdk/limits/releases.test.ts": ["three releases share "] }),
+    ],
   },
   {
     asserts: "the requests of the SDK, or when it polls",
@@ -99,15 +104,23 @@ export const notPublic: readonly TestRule[] = [
   {
     asserts: "a complete list of routes or members",
     tests: testsOf("0.3.0", {
+      "test/e2e/readme.test.ts": ["the program of the README > is the worker for the README"],
       "test/sdk/client/routes.test.ts": ["every route of the running service"],
       "test/sdk/worker/log.test.ts": ["a line for each failure > names the process"],
     }),
   },
   {
+    asserts: "the number of the cluster version",
+    tests: testsOf("0.3.0", { "test/e2e/readme.test.ts": ["the commands of docs/api/reference.md"] }),
+  },
+  {
     asserts: "the paths of the files in the package",
-    tests: releases.flatMap((release) => testsOf(release, {
-"test/sdk/commonjs.test.ts": ["slct/ai loads with require"],
-"test/sdk/types.test.ts": ["W49 no declaration has"] })),
+    tests: releases.flatMap((release) =>
+      testsOf(release, {
+        "test/sdk/commonjs.test.ts": ["slct/ai loads with require"],
+        "test/sdk/types.test.ts": ["W49 no declaration has"],
+      }),
+    ),
   },
   {
     asserts: "that a client works with older nodes, although nodes are upgraded first",

@@ -87,9 +87,10 @@ function variables(): NodeJS.ProcessEnv {
 }
 
 function configOf({ root, today }: Places, files: readonly TestFile[], report: string): string {
-  // The tier `quick` of a release has the files that may share a process.
+  // The tier `quick` of a release has the files that may share a process, and `e2e` those that depend on real time.
   const shared = files.filter(({ tier }) => tier === "quick").map(({ path }) => path);
-  const isolated = files.filter(({ tier }) => tier !== "quick").map(({ path }) => path);
+  const alone = files.filter(({ tier }) => tier === "e2e").map(({ path }) => path);
+  const isolated = files.filter(({ tier }) => tier !== "quick" && tier !== "e2e").map(({ path }) => path);
   const json = JSON.stringify;
   return `
     import { reporter } from ${json(new URL("reporter.js", import.meta.url))};
@@ -107,6 +108,7 @@ function configOf({ root, today }: Places, files: readonly TestFile[], report: s
     const projects = [
       { cacheDir, test: { ...test, name: "shared", include: ${json(shared)}, isolate: false } },
       { cacheDir, test: { ...test, name: "isolated", include: ${json(isolated)} } },
+      { cacheDir, test: { ...test, name: "alone", include: ${json(alone)}, maxWorkers: 1, fileParallelism: false } },
     ];
     export default { cacheDir, test: { projects, reporters: ["default", reporter(${json(report)})] } };
   `;

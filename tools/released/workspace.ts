@@ -118,7 +118,15 @@ async function buildPrograms(root: string): Promise<void> {
   const entryPoints = userFolders
     .flatMap((folder) => sourcesIn(root, folder))
     .filter((path) => !path.endsWith(".test.ts"));
-  await build({ absWorkingDir: root, entryPoints, outbase: ".", outdir: "dist", format: "esm", target: "node20" });
+  await build({
+    absWorkingDir: root,
+    entryPoints,
+    outbase: ".",
+    outdir: "dist",
+    format: "esm",
+    target: "node20",
+    sourcemap: true,
+  });
 }
 
 /** The paths from the root of the TypeScript in a folder, without the frozen files of earlier releases. */
