@@ -302,8 +302,7 @@ class Run(Generic[Out]):
         Raises Failure if the run has failed, or was cancelled or terminated. Raises `not_ready` after `timeout`, and
         if a problem such as a bug has paused the run.
         """
-        returns = self._returns if returns is Any else returns
-        return self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
+        return self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout, self._returns))
 
     def subscribe(
         self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
@@ -502,8 +501,7 @@ class AsyncRun(Generic[Out]):
     async def result(self, returns: Any, *, timeout: Duration | None = None) -> Any: ...
     async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
         """As `Run.result`."""
-        returns = self._returns if returns is Any else returns
-        return await self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
+        return await self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout, self._returns))
 
     async def subscribe(
         self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True

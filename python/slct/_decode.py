@@ -28,13 +28,14 @@ _DICTS = (dict, abc.Mapping, abc.MutableMapping)
 
 _Reader = Callable[[Any, Any, str], Any]
 
-# Which fields with `init=False` take their values from the JSON. Programs use such fields to keep them from senders.
-Restored = Literal["none", "varying", "all"]
-_restored: ContextVar[Restored] = ContextVar("slct.restored", default="none")
+_is_whole: ContextVar[bool] = ContextVar("slct.is_whole", default=False)
 
 
 def decode(value: Any, hint: Any, path: str) -> Any:
-    """Raises `invalid_value`, with `path` as the value's name. Keys that a record lacks are ignored."""
+    """Raises `invalid_value`, with `path` as the value's name. Keys that a record lacks are ignored.
+
+    A field with `init=False` keeps the value that its class gives it, because programs keep such fields from senders.
+    """
     try:
         reader = _reader(hint)
         read = reader(value, hint, path)
@@ -45,26 +46,17 @@ def decode(value: Any, hint: Any, path: str) -> Any:
     return _build(lambda: _pydantic.check(read, hint), type(read), path)
 
 
-def decode_stored(value: Any, hint: Any, path: str) -> Any:
-    """As `decode`, for what a workflow has stored itself. The fields with `init=False` get their values back."""
-    return _decode_restoring("all", value, hint, path)
+def decode_whole(value: Any, hint: Any, path: str) -> Any:
+    """As `decode`, but the fields with `init=False` take their values from the JSON too.
 
-
-def decode_received(value: Any, hint: Any, path: str) -> Any:
-    """As `decode`, for what a workflow gets from another program.
-
-    A field with `init=False` takes the sent value only if the class makes another one each time, such as a new UUID.
-    Otherwise each replay would read another value.
+    A workflow reads all values in this way. Such a field may have a default like the time, which would differ in each
+    replay.
     """
-    return _decode_restoring("varying", value, hint, path)
-
-
-def _decode_restoring(restored: Restored, value: Any, hint: Any, path: str) -> Any:
-    token = _restored.set(restored)
+    token = _is_whole.set(True)
     try:
         return decode(value, hint, path)
     finally:
-        _restored.reset(token)
+        _is_whole.reset(token)
 
 
 def check_readable(hint: Any) -> None:
@@ -285,22 +277,14 @@ def _record(value: Any, hint: Any, path: str) -> Any:
 
 def _restore(record: Any, given: dict[str, Any], hint: Any, path: str) -> None:
     """Sets the fields with `init=False`. One keeps its value if the given JSON is the same, or does not fit."""
-    restored = _restored.get()
-    if restored == "none":
+    if not _is_whole.get():
         return
     for field in fields(hint):
         if field.is_argument or field.key not in given:
             continue
         with suppress(SlctError, AttributeError, ValueError):
-            own = _written(getattr(record, field.name, MISSING))
-            if own != given[field.key] and (restored == "all" or _varies(field.name, given, hint, path)):
+            if _written(getattr(record, field.name, MISSING)) != given[field.key]:
                 object.__setattr__(record, field.name, decode(given[field.key], field.hint, path))
-
-
-def _varies(name: str, given: dict[str, Any], hint: Any, path: str) -> bool:
-    """Whether two records that are made from the same JSON differ in this field."""
-    first, second = (getattr(_decode_restoring("none", given, hint, path), name, MISSING) for _ in range(2))
-    return bool(_written(first) != _written(second))
 
 
 def _build(make: Callable[[], Any], kind: Any, path: str) -> Any:

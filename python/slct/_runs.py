@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Literal, TypeAlias
 
 from ._answers import Record, RunInfo, StatusFilter, read
-from ._decode import decode
+from ._decode import decode, decode_whole
 from ._encode import encode
 from ._errors import Failure, SlctError
 from ._large import Sending, pack, receive
@@ -161,7 +161,8 @@ def get(namespace: Namespace, id: str) -> Call[RunInfo]:
     return read(RunInfo, answer.body, namespace)
 
 
-def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None) -> Call[Any]:
+def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None, declared: Any = Any) -> Call[Any]:
+    """`declared` is the return hint of the workflow. It counts if the caller has given no type in `returns`."""
     if isinstance(returns, int | float):
         raise TypeError(f"result takes the type of the output first. For a time limit, write timeout={returns}")
     path, left = namespace.path("run", id), seconds(timeout)
@@ -170,6 +171,8 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
         answer = yield Request("GET", path, query, wait=left, limit=left + OVERTIME_MAX)
         run = read(RunInfo, answer.body, namespace)
         left -= answer.elapsed
+        if run.status in _ENDED and returns is Any:
+            return decode_whole((yield from receive(_output(run))), declared, "result")
         if run.status in _ENDED:
             return (yield from read_value(_output(run), returns, "result"))
         if left <= 0 or (run.status == "paused" and run.problem):

@@ -1,4 +1,4 @@
-"""`slct.embed`. The name of this file keeps it out of other runs: test/integrations/services/python-embedded.test.ts runs it."""
+"""`slct.embed`. Its name keeps this file out of other runs, and python-embedded.test.ts runs it."""
 
 import asyncio
 import json

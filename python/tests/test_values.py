@@ -23,7 +23,7 @@ from typing_extensions import LiteralString, NotRequired, ReadOnly, Required, Ty
 
 import slct
 from programs import PATIENCE, ROOT
-from slct._decode import check_readable, decode, decode_received, decode_stored
+from slct._decode import check_readable, decode, decode_whole
 from slct._encode import DEPTH_MAX, encode
 
 
@@ -251,7 +251,7 @@ def test_a_value_has_its_json(value, hint, wire):
 )
 def test_what_is_sent_is_read_back(value, hint):
     check_readable(hint)
-    read = decode_stored(json.loads(json.dumps(encode(value, "input"))), hint, "input")
+    read = decode_whole(json.loads(json.dumps(encode(value, "input"))), hint, "input")
     assert (type(read), repr(read)) == (type(value), repr(value))
 
 
@@ -457,9 +457,9 @@ def orders(make):
 @pytest.mark.parametrize("is_nested", [False, True])
 @pytest.mark.parametrize(
     ("read", "expected"),
-    [(decode, (10, False, False)), (decode_received, (10, False, True)), (decode_stored, (1, True, True))],
+    [(decode, (10, False, False)), (decode_whole, (1, True, True))],
 )
-def test_only_a_stored_value_sets_all_fields_without_init(library, is_nested, read, expected):
+def test_only_a_whole_value_sets_the_fields_without_init(library, is_nested, read, expected):
     kind = orders(pytest.importorskip(library).dataclass)
     sent = {"net": 5, "gross": 1, "is_admin": True, "serial": -1}
     order = (

@@ -1,6 +1,7 @@
 """The fixture `slct_cluster`: virtual time, workers, and what a test sees when a run does not go on."""
 
 import asyncio
+import dataclasses
 import random
 import threading
 import time
@@ -292,3 +293,20 @@ def test_the_guard_leaves_steps_logs_and_own_generators_alone(slct_cluster):
 def test_a_wrong_declaration_raises_at_once(slct_cluster):
     with pytest.raises(slct.SlctError, match="cron"):
         slct_cluster.worker([waiter], schedules=[slct.Schedule("never", waiter, cron="no")])
+
+
+@dataclasses.dataclass
+class Line:
+    price: int = dataclasses.field(init=False, default=0)
+
+
+def test_only_the_hint_of_the_workflow_reads_the_fields_without_init(slct_cluster):
+    @slct.workflow(version=1)
+    async def priced() -> Line:
+        line = Line()
+        line.price = 30
+        return line
+
+    slct_cluster.worker([priced])
+    run = slct_cluster.client.start(priced)
+    assert (run.result().price, run.result(Line).price) == (30, 0)

@@ -18,7 +18,6 @@ import pytest
 
 import slct
 from programs import ROOT
-from slct._errors import ATTRIBUTES
 from slct._workflows.definitions import Definitions
 from slct._workflows.executions import THREADS_KEPT_MAX, Executions
 from slct._workflows.failures import read_failure, write_error
@@ -478,66 +477,6 @@ def test_a_default_that_differs_in_each_replay_must_be_sent():
     assert (run.first, run(value("1", {}))) == ("select 1", "refuse 1")
 
 
-@dataclasses.dataclass
-class User:
-    is_admin: bool = dataclasses.field(init=False, default=False)
-
-
-class Denied(slct.Failure):
-    user: User
-
-
-@slct.step
-async def look_up() -> User:
-    return User()
-
-
-async def caught(operation) -> User:
-    try:
-        await operation
-    except Denied as error:
-        return error.user
-
-
-ADMIN = {"is_admin": True}
-DENIED = {"Message": "no", "Code": "failed", "Class": "Denied", "Details": {ATTRIBUTES: {"values": {"user": ADMIN}}}}
-
-
-@pytest.mark.parametrize(
-    ("get", "event", "is_set"),
-    [
-        (lambda: look_up(), value("1", ADMIN), True),
-        (lambda: caught(look_up()), error("1", DENIED), True),
-        (lambda: slct.inbox("user", User), value("1", ADMIN), False),
-        (lambda: slct.recv("users", User), value("1", ADMIN), False),
-        (lambda: slct.call("other", returns=User), value("2", ADMIN), False),
-        (lambda: caught(slct.call("other")), error("2", DENIED) | {"Case": 0}, False),
-        (lambda: slct.ask("other/1", "user", returns=User), value("1", ADMIN), False),
-    ],
-)
-def test_only_the_workflow_itself_sets_a_field_without_init(get, event, is_set):
-    async def code(given: User):
-        return [given.is_admin, (await get()).is_admin]
-
-    run = Played(code, start={"Input": ADMIN})
-    run(event)
-    assert run.last["Value"] == [False, is_set]
-
-
-def test_the_state_of_a_loop_keeps_its_fields_without_init():
-    async def body(user: User) -> slct.Done[User]:
-        return slct.Done(user)
-
-    async def code():
-        return (await slct.loop(body, User())).is_admin
-
-    run = Played(code)
-    run({"Op": "1", "Branch": "1@0", "Value": ADMIN})
-    assert run.last["Value"] == ADMIN
-    run(value("1", ADMIN))
-    assert run.last["Value"] is True
-
-
 def test_a_limit_names_a_field_as_python_does():
     pydantic = pytest.importorskip("pydantic")
 
@@ -677,3 +616,32 @@ def test_the_code_of_the_manual_defines_workflows():
             run = Played(workflow.function, start={"Input": firsts.get(name, {"tenant": "a", "total": 1})})
             assert run.last["Do"] in ("step", "select", "spawn", "loop"), name
             run.forget()
+
+
+@dataclasses.dataclass
+class Quote:
+    discount: int = dataclasses.field(init=False, default=0)
+
+
+@slct.step
+async def quote() -> Quote:
+    return Quote()
+
+
+@pytest.mark.parametrize(
+    ("get", "op"),
+    [
+        (lambda: quote(), "1"),
+        (lambda: slct.inbox("quote", Quote), "1"),
+        (lambda: slct.recv("quotes", Quote), "1"),
+        (lambda: slct.call("other", returns=Quote), "2"),
+        (lambda: slct.ask("other/1", "quote", returns=Quote), "1"),
+    ],
+)
+def test_a_workflow_reads_the_fields_without_init(get, op):
+    async def code(given: Quote):
+        return [given.discount, (await get()).discount]
+
+    run = Played(code, start={"Input": {"discount": 10}})
+    run(value(op, {"discount": 30}))
+    assert run.last["Value"] == [10, 30]

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from .._decode import decode_received, decode_stored
+from .._decode import decode_whole
 from .._encode import encode
 from .._errors import ATTRIBUTES, Failure, SlctError, describe, main_error, read_error, split_details, trace_of
 from . import places
@@ -57,16 +57,13 @@ def write_error(error: BaseException) -> Wire:
     return wire if details is None else {**wire, "Details": details}
 
 
-def read_failure(wire: Wire, causes: Sequence[str], *, is_own: bool = False) -> Failure:
-    """A subclass is built without its constructor, which may take anything.
-
-    `is_own` says that the code of this workflow has raised it, in a step or a loop.
-    """
+def read_failure(wire: Wire, causes: Sequence[str]) -> Failure:
+    """A subclass is built without its constructor, which may take anything."""
     failure = plain = read_error(wire)
     if (kind := _class_named(wire.get("Class"))) is not None:
         failure = Exception.__new__(kind)
         failure.args, failure.__cause__ = plain.args, plain.__cause__
-        vars(failure).update(vars(plain) | _read_attributes(kind, split_details(wire.get("Details"))[1], is_own))
+        vars(failure).update(vars(plain) | _read_attributes(kind, split_details(wire.get("Details"))[1]))
     vars(failure).update(_received=wire, _causes=causes)
     return failure.with_traceback(plain.__traceback__)
 
@@ -103,14 +100,13 @@ def _with_attributes(details: Any, failure: Failure) -> Any:
     return {ATTRIBUTES: {"values": attributes, "details": details}}
 
 
-def _read_attributes(kind: type, attributes: Wire, is_own: bool) -> Wire:
+def _read_attributes(kind: type, attributes: Wire) -> Wire:
     read = dict(attributes)
-    decode = decode_stored if is_own else decode_received
     with suppress(Exception):
         hints = typing.get_type_hints(kind.__init__) | typing.get_type_hints(kind)  # type: ignore[misc]
         for name in read.keys() & hints.keys():
             with suppress(SlctError):
-                read[name] = decode(read[name], hints[name], name)
+                read[name] = decode_whole(read[name], hints[name], name)
     return read
 
 

@@ -3,7 +3,7 @@
 from contextlib import suppress
 from typing import Any
 
-from .._decode import decode_received
+from .._decode import decode_whole
 from .._encode import encode_with_forms, invalid
 from .._errors import SlctError
 from .._hints import form_of
@@ -16,11 +16,13 @@ _VARIES = (
 
 
 def decode_repeatably(value: Any, hint: Any, path: str) -> Any:
-    """As `decode_received`, but it also raises `invalid_value` if each replay would get another result."""
-    read = decode_received(value, hint, path)
-    if read is value or (written := _json_of(read)) == value:
-        return read
-    if _json_of(decode_received(value, hint, path)) != written:
+    """As `decode_whole`, but it also raises `invalid_value` if each replay would get another result."""
+    read = decode_whole(value, hint, path)
+    if (
+        read is not value
+        and (written := _json_of(read)) != value
+        and _json_of(decode_whole(value, hint, path)) != written
+    ):
         raise invalid(path, _VARIES)
     return read
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar, overload
 
 from .._activity import signature_of
-from .._decode import decode_stored
+from .._decode import decode_whole
 from .._hints import form_of
 from .._large import INLINE_STATE_BYTES_MAX, pack
 from .blocking import invoke
@@ -70,8 +70,8 @@ class _Loop:
             branch.send({"Do": "next", "Key": op, **ending}, self._place)
             operation = branch.expect(op)
         if "Error" in event:
-            raise self._cancellation or read_failure(event["Error"], operation.causes, is_own=True)
-        return decode_stored(event.get("Value"), self._result_hint, "the result of the loop")
+            raise self._cancellation or read_failure(event["Error"], operation.causes)
+        return decode_whole(event.get("Value"), self._result_hint, "the result of the loop")
 
     async def _event(self, branch: Branch, operation: Operation) -> Wire:
         while operation.event is None:
@@ -110,7 +110,7 @@ class _Loop:
         return {"Error": execution.cancellation or _CANCELLED, "Causes": causes_of(self._cancellation)}
 
     async def _call(self, state: Any) -> Wire:
-        result = await invoke(self._body, decode_stored(state, self._state_hint, "state"))
+        result = await invoke(self._body, decode_whole(state, self._state_hint, "state"))
         if isinstance(result, Done):
             return {"Done": True, "Value": pack(result.value, "the result of the loop", "The result of the loop")}
         return {"Value": _pack_state(result)}

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
 from .._cases import Case, Place, Selected, SelectedInWorkflow, write_need
-from .._decode import decode_received
+from .._decode import decode_whole
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
 from .._large import pack
@@ -139,7 +139,7 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
     if case.op == "take":
         return Place(event["Value"])
     if case.op in ("result", "result_of"):
-        return decode_received(event.get("Value"), case.returns, "result")
+        return decode_whole(event.get("Value"), case.returns, "result")
     try:
         value = decode_repeatably(event.get("Value"), case.returns, "value")
     except SlctError as error:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
 from .._activity import is_async, signature_of
-from .._decode import decode_stored
+from .._decode import decode_whole
 from .._request import Duration, given, milliseconds
 from .blocking import block, can_block
 from .branches import Branch, Wire, current
@@ -161,7 +161,7 @@ async def _perform(call: StepCall, place: str | None) -> Any:
     if not branch.scope.is_over:
         branch.execution.steps[operation.op], operation.step = call, definition.name
     event = await wait(branch, operation, "step")
-    return decode_stored(event.get("Value"), returns, f"the result of {definition.name}")
+    return decode_whole(event.get("Value"), returns, f"the result of {definition.name}")
 
 
 class _Decorator(Protocol):

@@ -69,7 +69,7 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             raise cancellation
         _hold(branch, task, Held(cancellation, level))
     if "Error" in event and "Case" not in event:
-        raise read_failure(event["Error"], operation.causes, is_own=kind == "step")
+        raise read_failure(event["Error"], operation.causes)
     return event
 
 
