@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Product } from "../../tools/released/product.js";
-import { Pruner } from "../../tools/released/pruning.js";
+import { Product } from "../../../tools/released/product.js";
+import { Pruner } from "../../../tools/released/pruning.js";
 
 const product = {
   "package.json": JSON.stringify({ exports: { "./sdk": { default: "./dist/sdk/sdk.js" } } }),
