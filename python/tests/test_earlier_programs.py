@@ -4,7 +4,7 @@ import dataclasses
 
 import slct
 from slct._cases import SelectedInWorkflow
-from slct._decode import decode_stored
+from slct._decode import decode_whole
 from slct._encode import encode
 
 
@@ -31,4 +31,4 @@ def test_the_select_of_a_workflow_keeps_its_headers():
     selected = SelectedInWorkflow("job", 1, True, {"trace": "a"})
     assert {selected} == {slct.Selected("job", 1, True)}
     assert repr(selected) == "Selected(tag='job', value=1, ok=True)"
-    assert decode_stored(encode(selected, "state"), slct.Selected, "state").headers == {"trace": "a"}
+    assert decode_whole(encode(selected, "state"), slct.Selected, "state").headers == {"trace": "a"}
