@@ -4,16 +4,11 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import ts from "typescript";
+import { transformSync } from "esbuild";
 import { invariant } from "../../../protocol/frozen/invariant.js";
 import type { Bug } from "./bug.js";
 
-const sources = ["protocol", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
-const compilerOptions: ts.CompilerOptions = {
-  target: ts.ScriptTarget.ES2023,
-  module: ts.ModuleKind.ES2022,
-  verbatimModuleSyntax: true,
-};
+const sources = ["protocol", "raft", "select", "cluster", "objects", "tools/sim", "tools/random.ts"];
 
 export interface Mutant {
   /** The compiled worker. */
@@ -62,7 +57,7 @@ const compiled = new Map<string, string>();
 function compile(text: string): string {
   const known = compiled.get(text);
   if (known !== undefined) return known;
-  const { outputText } = ts.transpileModule(text, { compilerOptions });
-  compiled.set(text, outputText);
-  return outputText;
+  const { code } = transformSync(text, { loader: "ts", format: "esm", target: "node20" });
+  compiled.set(text, code);
+  return code;
 }
