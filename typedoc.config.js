@@ -34,6 +34,7 @@ export default {
     "src/options.ts:OptionName",
     "src/options.ts:Values",
     "src/embedded/settings.ts:managed",
+    "sdk/client/handles.ts:ProcessOnly",
     "sdk/client/processes.ts:ProcessCalls",
     "protocol/run.ts:Path",
     "protocol/runs.ts:runStatuses",
