@@ -359,14 +359,29 @@ export interface RetryOut {
   /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
   readonly Owed?: readonly string[];
   readonly Settled?: SettledOut;
-  /** Of a reset: the children that it cancels. */
+  /** The children that it cancels. They compensate their work before the run continues. */
   readonly Cancelled?: readonly string[];
-  /** Of a reset: how many signals the run gets again. */
+  /** Children with an ID from the code that have ended with an error. It deletes them, because the code starts them again. */
+  readonly Deleted?: readonly string[];
+  /** How many signals, requests and values of channels the run gets again. */
   readonly Signals?: number;
+  /** What the run has received, and does not get again. */
+  readonly Dropped?: readonly DroppedOut[];
   /** Of a resume. False: the run was not paused. */
   readonly Resumed?: boolean;
   /** What the repair does not do, in sentences for people. */
   readonly Warnings?: readonly string[];
+}
+
+/** A value that a repair discards. The caller of a request gets the error `unanswered`, and a promise opens again. */
+export interface DroppedOut {
+  /** The run that has received it. */
+  readonly ID: string;
+  readonly Op: string;
+  /** A `value` has come from a named channel. */
+  readonly Kind: "signal" | "request" | "promise" | "value";
+  /** The name of the signal, the request or the channel. */
+  readonly Name?: string;
 }
 
 /** The step or the call that gets an outcome by hand, as it was before. */

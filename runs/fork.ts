@@ -36,6 +36,8 @@ export interface ForkOptions {
   readonly from?: string | undefined;
   readonly version?: string | undefined;
   readonly requestId?: string | undefined;
+  /** Accepts the risks for which the fork would be refused. */
+  readonly isForced?: boolean | undefined;
 }
 
 /** Characters of a journal that one request stores. They cannot have more JSON values than a body may have. */

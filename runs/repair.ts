@@ -22,6 +22,14 @@ export interface RepairOptions {
   readonly reason?: string | undefined;
 }
 
+/** Options of the repairs that send a run back. */
+export interface RewindOptions extends RepairOptions {
+  /** The signals of the dropped part do not return to the run. */
+  readonly dropsSignals?: boolean | undefined;
+  /** Accepts the risks for which the repair would be refused. */
+  readonly isForced?: boolean | undefined;
+}
+
 /** What a repair does. It is empty for a repeated request. */
 export type Effects = Partial<Omit<RetryOut, "ID" | "DryRun" | "Complete">>;
 

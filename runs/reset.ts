@@ -24,17 +24,16 @@ import {
   repairOut,
   withRepairedRun,
   type Effects,
-  type RepairOptions,
+  type RewindOptions,
 } from "./repair.js";
 import { makeWay, patchOf, rewrite } from "./retry.js";
 import type { Service } from "./service.js";
 import { checkReadable, decode, getChannel, unless } from "./states.js";
 
-export interface ResetOptions extends RepairOptions {
+export interface ResetOptions extends RewindOptions {
   /** An operation, the name of a step or a called run, or `start`. See {@link pointFor} for its default. */
   readonly from?: string | undefined;
   readonly version?: string | undefined;
-  readonly dropsSignals?: boolean | undefined;
 }
 
 /** How often the run may change between the read of its journal and the write. */

@@ -21,13 +21,13 @@ import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { checkRepeated, repeatedBy, type Repeated } from "./children.js";
 import { closings } from "./dropped-requests.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
-import { listedMax, newRepair, recorded, repairOut, type RepairOptions } from "./repair.js";
+import { listedMax, newRepair, recorded, repairOut, type RepairOptions, type RewindOptions } from "./repair.js";
 import { forget } from "./restart.js";
 import type { Service } from "./service.js";
 import { retryInSteps } from "./several-requests.js";
 import { apart, checkReadable, encode, seeRun, unless, withRun } from "./states.js";
 
-export interface RetryOptions extends RepairOptions {
+export interface RetryOptions extends RewindOptions {
   /** An operation, or the name of a step or a called run. Default: what has failed. */
   readonly from?: string | undefined;
 }

@@ -20,13 +20,13 @@ import {
   repairOut,
   withRepairedRun,
   type Effects,
-  type RepairOptions,
+  type RewindOptions,
 } from "./repair.js";
 import { newLists, planFor, revive } from "./retry.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, hasEnded } from "./states.js";
 
-export interface SettleOptions extends RepairOptions {
+export interface SettleOptions extends Omit<RewindOptions, "dropsSignals"> {
   /** An operation, or the name of a step or an activity. */
   readonly step: string;
   readonly outcome: Completion;
