@@ -15,6 +15,10 @@ import { retryOrTryNow } from "./try-now.js";
 export const actions = ["cancel", "terminate", "retry", "resume", "tell"] as const;
 export type Action = (typeof actions)[number];
 
+/** Why every surface refuses `force` together with a filter. */
+export const noForce =
+  'A repair by filter takes no "force", because each run has its own risk. Force the runs one by one.';
+
 export interface Selection {
   readonly Type?: string | undefined;
   readonly Prefix?: string | undefined;
@@ -27,6 +31,7 @@ export interface Selection {
   readonly Reason?: string | undefined;
   readonly From?: string | undefined;
   readonly Now?: boolean | undefined;
+  readonly DropSignals?: boolean | undefined;
   /** What `tell` sends. */
   readonly signal?: Pick<Message, "inbox" | "letter"> | undefined;
   /** The name of the token. */
@@ -121,11 +126,20 @@ function checkSelection(service: Service, action: Action, { Type, Prefix, Status
 }
 
 async function change(service: Service, action: Action, id: string, selection: Selection): Promise<boolean> {
-  const { DryRun: isDryRun, Reason: reason, From: from, Now: isNow, signal, by, requestId } = selection;
+  const {
+    DryRun: isDryRun,
+    Reason: reason,
+    From: from,
+    Now: isNow,
+    DropSignals: dropsSignals,
+    signal,
+    by,
+    requestId,
+  } = selection;
   const options = { isDryRun, reason, by, requestId };
   if (action === "resume") return (await resumeRun(service, id, options)).Resumed === true;
   checkChange(service, id, action);
-  if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow }));
+  if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow, dropsSignals }));
   if (isDryRun) return true;
   if (action !== "tell") return (action === "cancel" ? cancel : terminate)(service, id, options);
   invariant(signal !== undefined, "tell has a signal");

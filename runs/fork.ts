@@ -9,11 +9,13 @@ import { namespaceOf } from "../protocol/frozen/names.js";
 import { typeOf } from "../protocol/names.js";
 import type { JournalEntry, RunningData } from "../protocol/run.js";
 import { withoutMark } from "../protocol/labels.js";
+import type { RetryOut } from "../protocol/runs.js";
 import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
 import type { Seen } from "../protocol/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, readOutline, storedLength } from "./outline.js";
+import { repairOut } from "./repair.js";
 import type { Service } from "./service.js";
 import { checkId, taken } from "./start.js";
 import {
@@ -50,7 +52,7 @@ const pieceLengthMax = 96 * 1024;
 export async function fork(
   service: Service,
   id: string,
-  options: ForkOptions = {},
+  options: ForkOptions & { readonly isDryRun?: boolean } = {},
 ): Promise<{ id: string; isCreated: boolean }> {
   checkChange(service, id, "fork");
   const { from, version, requestId } = options;
@@ -79,6 +81,7 @@ export async function fork(
     const old = await readOutline(service, state, run, { from });
     const plan = planFork(seen, { ...old, journal: old.journal.filter((entry) => !isSpillEntry(entry)) }, given);
     if (typeof plan === "string") throw service.error("bad_request", plan);
+    if (options.isDryRun) return { id: newId, isCreated: false };
     const data: RunningData = { ...plan, ...(plan.gaps && { gaps: { ...plan.gaps, at: storedLength(plan.journal) } }) };
     const labels = withoutMark(state.Labels);
     const own = {
@@ -97,6 +100,12 @@ export async function fork(
     }
     return { id: newId, isCreated: true };
   });
+}
+
+/** Makes the checks of {@link fork}, and writes nothing. */
+export async function previewFork(service: Service, id: string, options: ForkOptions): Promise<RetryOut> {
+  const planned = await fork(service, id, { ...options, isDryRun: true });
+  return repairOut(planned.id, { isDryRun: true }, {});
 }
 
 /** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */

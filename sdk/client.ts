@@ -79,7 +79,7 @@ export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inbo
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
-export type { RepairOptions, ResetOptions, Settlement } from "./client/repairs.js";
+export type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./client/repairs.js";
 export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
 export type {
   ChangeRunsOptions,

@@ -10,7 +10,7 @@ const module = "sdk/client.ts";
 const sections = {
   "Start and read runs": "start startAndTell run result vars getRun getTimeline getValue listRuns subscribe",
   "Signals, requests and promises": "tell ask resolve reject heartbeat",
-  "Stop and repair runs": "cancel terminate resumeRun retry previewRetry settle reset fork changeRuns",
+  "Stop and repair runs": "cancel terminate resumeRun retry previewRetry settle reset fork previewFork changeRuns",
   Limits: "listLimits setLimit listDefinitions removeDefinition putLimit free",
   Channels:
     "select send recv makeChannel closeChannel getChannel listChannels channels deleteChannel deleteChannels collect",

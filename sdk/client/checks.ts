@@ -11,8 +11,8 @@ import { carriedBy, isRecord, problemsOf, shown, warningsAbout, type Kinds, type
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
-import type { RepairOptions, ResetOptions } from "./repairs.js";
-import { actions } from "../../runs/bulk.js";
+import type { RepairOptions, ResetOptions, SettleOptions } from "./repairs.js";
+import { actions, noForce } from "../../runs/bulk.js";
 import type { RetryRunOptions } from "./retries.js";
 import type {
   ChangeRunsOptions,
@@ -83,9 +83,18 @@ const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count
 const events: KindsOf<EventsOptions> = { after: atLeast(0), prefix: anyText, signal: record };
 const eventPage: KindsOf<ListEventsOptions> = { ...events, limit: count, ...result };
 const inspection = { ...page, older: duration };
-const retry: KindsOf<RetryRunOptions> = { from: text, now: flag, reason: text, requestId: text, ...call };
+const retry: KindsOf<RetryRunOptions> = {
+  from: text,
+  now: flag,
+  dropSignals: flag,
+  force: flag,
+  reason: text,
+  requestId: text,
+  ...call,
+};
 const repair: KindsOf<RepairOptions> = { reason: text, dryRun: flag, requestId: text, ...call };
-const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...repair };
+const settle: KindsOf<SettleOptions> = { force: flag, ...repair };
+const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...settle };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
 const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
 const startAndTell: KindsOf<StartAndTellOptions> = {
@@ -118,7 +127,14 @@ const runs: KindsOf<ListRunsOptions> = {
   counts: flag,
   ...page,
 };
-const fork: KindsOf<ForkOptions> = { id: text, from: text, version: either(text, whole), requestId: text, ...call };
+const fork: KindsOf<ForkOptions> = {
+  id: text,
+  from: text,
+  version: either(text, whole),
+  force: flag,
+  requestId: text,
+  ...call,
+};
 const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, name: text, value: anything, headers: texts, ...retry };
 const deletion = { lock: anyText, force: flag, ifVersion: whole, idempotent: flag, requestId: text, ...call };
 
@@ -148,7 +164,8 @@ const checks: Readonly<Record<string, Check>> = {
   getTimeline: { at: 1, kinds: timeline, first: idOf },
   terminate: { at: 2, kinds: { requestId: text, ...call }, first: idOf },
   fork: { at: 1, kinds: fork, first: strictly(fork) },
-  settle: { at: 3, kinds: repair, first: strictly(repair, required(text)) },
+  previewFork: { at: 1, kinds: fork, first: strictly(fork) },
+  settle: { at: 3, kinds: settle, first: strictly(settle, required(text)) },
   reset: { at: 2, kinds: reset, first: strictly(reset, text) },
   resumeRun: { at: 1, kinds: repair, first: strictly(repair) },
   changeRuns: { at: 2, kinds: change, first: actionOf },
@@ -243,12 +260,17 @@ function runsOf(where: string, given: unknown, options: unknown): unknown {
   if (text.fits(which)) return which;
   const advice = "needs the ID of a run, what `start` has returned, a filter, or `{ all: true }`";
   if (!isFilter(which)) throw refusal(where, `${advice}, not ${shown(which)}`);
+  refuseForce(where, options);
   const own = { ...which };
   const isAll = own["all"] === true;
   const problems = problemsOf(own, { ...(isAll ? anyRuns : withValues(someRuns, own)), ...listing });
   const isEmpty = !isAll && !Object.keys(someRuns).some((name) => name in own);
   refuseAny(where, [...problems, ...problemsOf(options, retry), ...(isEmpty ? [{ text: advice }] : [])]);
   return own;
+}
+
+function refuseForce(where: string, options: unknown): void {
+  if (isRecord(options) && options["force"] === true) throw refusal(where, noForce);
 }
 
 /** A misspelt `from` would run everything again, and a misspelt `dryRun` would make the change. */
@@ -261,6 +283,7 @@ function strictly(kinds: Kinds, stepKind = anything): NonNullable<Check["first"]
 
 function actionOf(where: string, action: unknown, options: unknown, which: unknown): unknown {
   if (!isFilter(which)) throw refusal(where, `needs a filter, not ${shown(which)}`);
+  refuseForce(where, options);
   const kinds: KindsOf<RunFilter> = withValues(
     { type: text, prefix: text, labels: someLabels, status: runStatus, codeVersion: runs.codeVersion },
     which,

@@ -11,7 +11,7 @@ import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
 import type { AskOptions, StartAndTellOptions, TellOptions } from "./inboxes.js";
 import type { CancelOptions, ProcessCalls, ResultOptions, StartOptions, VarsOptions } from "./processes.js";
-import type { RepairOptions, ResetOptions, Settlement } from "./repairs.js";
+import type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
 import type { RetryRunOptions } from "./retries.js";
 import type { GetRunOptions, RunCalls } from "./runs.js";
@@ -69,7 +69,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
   /** Sends the run back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys. */
   reset(step: string, options?: ResetOptions): Promise<RetryOut>;
   /** Gives a running, retrying or failed step, or a called activity, its outcome. */
-  settle(step: string, outcome: Settlement, options?: RepairOptions): Promise<RetryOut>;
+  settle(step: string, outcome: Settlement, options?: SettleOptions): Promise<RetryOut>;
 }
 
 /** The handle that the start of a `workflow()` returns. */

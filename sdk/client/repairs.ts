@@ -13,7 +13,7 @@ import { store } from "../values/json.js";
 import { serviceOf, type Access } from "./access.js";
 import type { MutationOptions } from "./request.js";
 
-/** Options of `client.settle` and `client.resumeRun`. */
+/** Options of `client.resumeRun`, and of the other repairs. */
 export interface RepairOptions extends MutationOptions {
   /** The timeline shows it, together with the name of the token. */
   readonly reason?: string;
@@ -21,8 +21,14 @@ export interface RepairOptions extends MutationOptions {
   readonly dryRun?: boolean;
 }
 
+/** Options of `client.settle`. */
+export interface SettleOptions extends RepairOptions {
+  /** Accepts the risk that a refusal has named. */
+  readonly force?: boolean;
+}
+
 /** Options of `client.reset`. */
-export interface ResetOptions extends RepairOptions {
+export interface ResetOptions extends SettleOptions {
   /** The version of the workflow with which the run continues. Default: its own. */
   readonly version?: string | number;
   /** Discards the signals that the run has read since the step. Default: it gets them again. */
@@ -45,12 +51,13 @@ export function repairCalls(access: Access) {
       run: string | { readonly id: string },
       step: string,
       outcome: Settlement,
-      options: RepairOptions = {},
+      { force: isForced, ...options }: SettleOptions = {},
     ): Promise<RetryOut> {
       const service = serviceOf(access, options);
       checkChange(service, run as string, "settle");
       return settle(service, run as string, {
         step,
+        isForced,
         outcome: completionOf(outcome),
         ...(await repairOf(access, options)),
       });
@@ -64,11 +71,11 @@ export function repairCalls(access: Access) {
     async reset(
       run: string | { readonly id: string },
       step: string | undefined,
-      options: ResetOptions = {},
+      { force: isForced, ...options }: ResetOptions = {},
     ): Promise<RetryOut> {
       const service = serviceOf(access, options);
       checkChange(service, run as string, "reset");
-      const own = { from: step, version: options.version?.toString(), dropsSignals: options.dropSignals };
+      const own = { from: step, version: options.version?.toString(), dropsSignals: options.dropSignals, isForced };
       return reset(service, run as string, { ...own, ...(await repairOf(access, options)) });
     },
 

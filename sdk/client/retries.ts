@@ -25,6 +25,10 @@ export interface RetryRunOptions extends MutationOptions {
    * In an open run, the steps in backoff try at once. This includes the children and activities that the run awaits.
    */
   readonly now?: boolean;
+  /** Discards the signals that the run has read in the part that it repeats. Default: it gets them again. */
+  readonly dropSignals?: boolean;
+  /** Accepts the risk that a refusal has named. A retry by filter does not take it. */
+  readonly force?: boolean;
   /** The timeline shows it, together with the name of the token. */
   readonly reason?: string;
 }
@@ -35,12 +39,18 @@ export interface RetryFilter extends StateFilter {
   readonly all?: boolean;
 }
 
+/** Separates what a retry does from the options of its requests. A flag of a wrong type has only caused a warning. */
+export function splitRetry({ from, now: isNow, dropSignals, force, ...options }: RetryRunOptions) {
+  return { how: { from, isNow, dropsSignals: dropSignals === true, isForced: force === true }, options };
+}
+
 export function retryCalls(access: Access) {
-  const one = (id: string, { from, now: isNow, ...options }: RetryRunOptions) =>
-    intercept(access.interceptors, "client", { kind: "retry", id, input: from, headers: {} }, async () => {
+  const one = (id: string, given: RetryRunOptions) =>
+    intercept(access.interceptors, "client", { kind: "retry", id, input: given.from, headers: {} }, async () => {
+      const { how, options } = splitRetry(given);
       const service = serviceOf(access, options);
       checkChange(service, id, "retry");
-      const own = { ...(await repairOf(access, options)), from, isNow };
+      const own = { ...(await repairOf(access, options)), ...how };
       const done = await retryOrTryNow(service, id, own).catch(unless("not_failed"));
       for (const warning of done?.Warnings ?? []) access.warn(warning);
       return done !== undefined;

@@ -14,7 +14,7 @@ import type {
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
 import { changeRuns, type Action } from "../../runs/bulk.js";
-import { fork } from "../../runs/fork.js";
+import { fork, previewFork } from "../../runs/fork.js";
 import { listRuns } from "../../runs/list.js";
 import { isReached, readRun } from "../../runs/read.js";
 import { retryOrTryNow } from "../../runs/try-now.js";
@@ -28,7 +28,7 @@ import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
-import type { RetryRunOptions } from "./retries.js";
+import { splitRetry, type RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
 import { streamCalls, streamLength } from "./streams.js";
 
@@ -69,7 +69,7 @@ export interface ListRunsOptions extends Omit<ListStatesOptions, "status" | "dat
   readonly status?: RunStatusFilter;
 }
 
-/** Options of `client.fork`. */
+/** Options of `client.fork` and `client.previewFork`. */
 export interface ForkOptions extends MutationOptions {
   /** The key or the ID of the new run. A second fork with the same one has no effect. Default: a random key. */
   readonly id?: string;
@@ -77,6 +77,8 @@ export interface ForkOptions extends MutationOptions {
   readonly from?: string;
   /** The version of the workflow for the new run. Default: that of the original. */
   readonly version?: string | number;
+  /** Accepts the risk that a refusal has named. */
+  readonly force?: boolean;
 }
 
 /** Which runs an action changes. It needs a `type` or a `prefix`, and no member may be undefined or empty. */
@@ -94,7 +96,7 @@ export interface RunFilter {
 }
 
 /** Options of `client.changeRuns`. */
-export interface ChangeRunsOptions extends RetryRunOptions {
+export interface ChangeRunsOptions extends Omit<RetryRunOptions, "force"> {
   /** Only tells which runs would be changed. */
   readonly dryRun?: boolean;
   /** For `tell`: the name of the signal. */
@@ -209,10 +211,11 @@ function changes(access: Access) {
      * Tells what `retry` would repeat, and changes nothing.
      * @throws SlctError `not_failed`, and the errors of `retry`
      */
-    async previewRetry(run: RunRef, { from, now: isNow, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
+    async previewRetry(run: RunRef, given: RetryRunOptions = {}): Promise<RetryOut> {
+      const { how, options } = splitRetry(given);
       const service = serviceOf(access, options);
       checkChange(service, run as string, "retry");
-      return retryOrTryNow(service, run as string, { from, isNow, isDryRun: true });
+      return retryOrTryNow(service, run as string, { ...how, isDryRun: true });
     },
 
     /**
@@ -223,14 +226,18 @@ function changes(access: Access) {
       run: string | Pick<Started<Output>, "id" | "~output">,
       given: ForkOptions = {},
     ): Promise<Started<Output>> {
-      const { id, from, version, requestId, ...options } = given;
-      const made = await fork(serviceOf(access, options), run as string, {
-        id,
-        from,
-        version: version?.toString(),
-        requestId,
-      });
+      const { how, options } = splitFork(given);
+      const made = await fork(serviceOf(access, options), run as string, how);
       return { id: made.id, created: made.isCreated };
+    },
+
+    /**
+     * Tells what `fork` would repeat, and starts nothing.
+     * @throws SlctError the errors of `fork`
+     */
+    async previewFork(run: RunRef, given: ForkOptions = {}): Promise<RetryOut> {
+      const { how, options } = splitFork(given);
+      return previewFork(serviceOf(access, options), run as string, how);
     },
 
     /**
@@ -247,6 +254,11 @@ function changes(access: Access) {
   };
 }
 
+/** Separates what a fork does from the options of its requests. */
+function splitFork({ id, from, version, force: isForced, requestId, ...options }: ForkOptions) {
+  return { how: { id, from, version: version?.toString(), isForced, requestId }, options };
+}
+
 async function changeAll(
   access: Access,
   action: Action,
@@ -254,17 +266,32 @@ async function changeAll(
   given: ChangeRunsOptions,
 ): Promise<RunsChangedOut> {
   const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
-  const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, ...others } = given;
+  const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, dropSignals, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
   const signal = { inbox, letter: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
+  // A node of 0.4.0 refuses this field, so it is sent only if it is set.
+  const DropSignals = dropSignals || undefined;
   const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
   // A node cannot read encoded data, and a signal by HTTP would lose its dates.
   const isLocal = action === "tell" || (needsData && access.codecs.length > 0);
   const by = isLocal ? await access.tokenName(options) : undefined;
   const requestId = options.requestId ?? access.newSeed();
   const ask = ({ cursor: Cursor }: Page) => {
-    const body = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Reason, From, Now, Cursor, Limit: changedMax };
+    const body = {
+      Type,
+      Prefix,
+      Labels,
+      Status,
+      CodeVersion,
+      DryRun,
+      Reason,
+      From,
+      Now,
+      DropSignals,
+      Cursor,
+      Limit: changedMax,
+    };
     if (isLocal) return changeRuns(serviceOf(access, options), action, { ...body, signal, by, requestId });
     return access.requester.call<RunsChangedOut>("POST", `/run/${action}`, options, { body });
   };
