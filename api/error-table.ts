@@ -148,6 +148,13 @@ export const problems = {
       "You have retried a run that has not failed. With `Now`, no step of the run waits for its next attempt either.",
     remedy: "Resume a paused run. Reset or fork a run that has ended.",
   },
+  owed: {
+    status: 409,
+    title: "The run owes a compensation",
+    meaning:
+      "A [compensation](../sdk/failed-runs.md#failed-compensations) of the run has failed, so you cannot restart the run, or delete it without `force`.",
+    remedy: "Retry or settle that compensation. Or undo its work by hand, and delete the run with `force`.",
+  },
   refused: {
     status: 422,
     title: "The run has refused the request",

@@ -3,7 +3,7 @@
  */
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
-import { features, has, newestVersion, type RefusedFeature } from "../protocol/frozen/features.js";
+import { features, has, type RefusedFeature } from "../protocol/frozen/features.js";
 import { selectsOf, type Command, type PatchCommand, type PutCommand, type Traits } from "../select/command.js";
 
 /** @throws SlctError `not_ready` */
@@ -16,8 +16,7 @@ export async function checkFeature(node: Node, feature: RefusedFeature): Promise
 
 function refusalOf(feature: RefusedFeature): string {
   const { refusal, since } = features[feature];
-  const option = since === newestVersion ? ` with --cluster-version-max ${since}, which is the default` : "";
-  return `${refusal} when all nodes run the same release${option}.`;
+  return `${refusal} when all nodes run the same release, and none has a --cluster-version-max below ${since}.`;
 }
 
 /**

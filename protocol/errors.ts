@@ -24,6 +24,7 @@ export const errorCodes = [
   "closed",
   "ended",
   "not_failed",
+  "owed",
   "refused",
   "invalid_value",
   "unanswered",

@@ -6,6 +6,7 @@
 
 import { removeValues } from "./chan.js";
 import { continueWaking } from "./channels.js";
+import { owes } from "./debt.js";
 import { openState, touch, wake } from "./draft.js";
 import { expireLease } from "./holder.js";
 import { removeEntries } from "./journal.js";
@@ -106,5 +107,8 @@ function endDelay(txn: Txn, id: StateId): void {
 function endRetention(txn: Txn, id: StateId): void {
   const draft = openState(txn, id);
   if (!draft || draft.now.selects.length > 0 || draft.now.lock) return;
-  removeState(txn, draft);
+  if (!owes(txn, draft)) return removeState(txn, draft);
+  // Its removal was armed in an earlier cluster version.
+  draft.now.retainKey = undefined;
+  draft.quiet = true;
 }

@@ -6,6 +6,7 @@
  */
 
 import { dataOf } from "./data.js";
+import { owes } from "./debt.js";
 import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
 import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
@@ -106,7 +107,7 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.version = before ? before.version + 1 : firstVersionWith(now.places);
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
-  if (isEnded(now.status) && now.limit === undefined) {
+  if (isEnded(now.status) && now.limit === undefined && !owes(txn, draft)) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);

@@ -5,6 +5,7 @@
 import { sendAtOnce } from "./anonymous.js";
 import { openChan } from "./chan.js";
 import { applyMake } from "./channels.js";
+import { checkDebt } from "./debt.js";
 import { isEnded, type Draft } from "./draft.js";
 import { applyExtras, createState, type Reports } from "./extras.js";
 import { checkJournal, writeJournal } from "./journal.js";
@@ -62,6 +63,8 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
 
 /** A state that has ended is in no queue and no index. So its record can go at once, which frees the ID within the entry. */
 function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
+  const debt = checkDebt(txn, old);
+  if (debt) return debt;
   removeState(txn, old);
   sealState(txn, old);
   const started = create(txn, command);

@@ -4,6 +4,7 @@
 
 import { checkVersion, missing } from "./condition.js";
 import { writeData } from "./data.js";
+import { checkDebt } from "./debt.js";
 import { openState, touch, type Draft } from "./draft.js";
 import { historyKeys } from "./history.js";
 import { stateAnswer } from "./holder.js";
@@ -19,9 +20,10 @@ import { done, refuse, type Handled } from "./outcome.js";
 export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
+  // Older clients restart a run by deleting it under its lock.
   const refusal =
     checkVersion(draft.now.version, command.ifVersion) ??
-    (command.force ? undefined : checkLock(txn, draft, command.lock));
+    (command.force ? undefined : (checkLock(txn, draft, command.lock) ?? checkDebt(txn, draft)));
   if (refusal) return refusal;
   removeState(txn, draft);
   return done;

@@ -699,6 +699,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           "closed",
           "ended",
           "not_failed",
+          "owed",
           "refused",
           "invalid_value",
           "unanswered",
@@ -2192,8 +2193,40 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         },
         required: ["Op", "Kind", "Status"],
       },
-      Cancelled: { description: "Of a reset: the children that it cancels.", type: "array", items: { type: "string" } },
-      Signals: { description: "Of a reset: how many signals the run gets again.", type: "integer" },
+      Cancelled: {
+        description: "The children that it cancels. They compensate their work before the run continues.",
+        type: "array",
+        items: { type: "string" },
+      },
+      Deleted: {
+        description:
+          "Children with an ID from the code that have ended with an error. It deletes them, because the code starts them again.",
+        type: "array",
+        items: { type: "string" },
+      },
+      Signals: {
+        description: "How many signals, requests and values of channels the run gets again.",
+        type: "integer",
+      },
+      Dropped: {
+        description: "What the run has received, and does not get again.",
+        type: "array",
+        items: {
+          description:
+            "A value that a repair discards. The caller of a request gets the error `unanswered`, and a promise opens again.",
+          type: "object",
+          properties: {
+            ID: { description: "The run that has received it.", type: "string" },
+            Op: { type: "string" },
+            Kind: {
+              description: "A `value` has come from a named channel.",
+              enum: ["signal", "request", "promise", "value"],
+            },
+            Name: { description: "The name of the signal, the request or the channel.", type: "string" },
+          },
+          required: ["ID", "Op", "Kind"],
+        },
+      },
       Resumed: { description: "Of a resume. False: the run was not paused.", type: "boolean" },
       Warnings: {
         description: "What the repair does not do, in sentences for people.",

@@ -88,7 +88,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     body: "TellBody",
     bodyRequired: true,
     answers: { 200: "Told" },
-    errors: [...body, "not_found", "ended", "closed", "exists", "busy", "callback_blocked"],
+    errors: [...body, "not_found", "ended", "owed", "closed", "exists", "busy", "callback_blocked"],
   },
   "POST /run/{id}/ask": {
     summary: "Send a request to a run, and wait for its answer.",
@@ -225,7 +225,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     bodyRequired: true,
     answers: { 200: "PutOrHandOut", 201: "PutOrHandOut" },
     tagged: true,
-    errors: [...body, ...held, ...resolved, "result_not_processed", "select_dropped", "callback_blocked"],
+    errors: [...body, ...held, ...resolved, "result_not_processed", "select_dropped", "owed", "callback_blocked"],
   },
   "PATCH /state/{id}": {
     summary: "Commit only the fields that change.",
@@ -248,7 +248,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     parameters: [...stateMutation, "SlctLock", "force"],
     body: "HolderBody",
     answers: { 200: "StateDeleted" },
-    errors: [...body, ...held],
+    errors: [...body, ...held, "owed"],
   },
   "POST /state/{id}/lock": {
     summary: "Extend your lease. Without a Lock, take the lease of this state and get it as from a poll.",

@@ -11,9 +11,9 @@
 /** That of release 0.1.0, which stores no version. */
 export const firstVersion = 1;
 /** The newest one that this program knows. */
-export const newestVersion = 3;
+export const newestVersion = 4;
 /** The newest one to which a cluster rises unless its nodes are told otherwise. The formats of later ones can still change. */
-export const defaultVersion = 3;
+export const defaultVersion = 4;
 
 export type FeatureRow = {
   /** The first cluster version that has it. */
@@ -177,6 +177,13 @@ export const features = {
     since: 3,
     before: "off",
     without: "An older poll gets a state before the commit that waits for it, so a worker replays the run more often.",
+  },
+
+  debts: {
+    since: 4,
+    before: "off",
+    without:
+      "Retention and restarts delete a run that owes a compensation. The label `slct=owed` counts among the 16 labels.",
   },
 } as const satisfies Record<string, FeatureRow>;
 

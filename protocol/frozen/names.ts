@@ -57,3 +57,6 @@ export function scopesOf(name: string): string[] {
 
 /** The ID of the select that cancels a run. */
 export const cancelSelect = "cancel";
+
+/** The label of a run that owes a compensation, as a state stores it. */
+export const owedLabel = "slct=owed";

@@ -89,6 +89,6 @@ class Cluster(ExitStack):
 
     def _start(self, *flags):
         command = "node", ROOT / "dist/scripts/cluster.js", "--data", self._directory, *flags
-        script = self.enter_context(running(*command, env={"SLCT_CLUSTER_VERSION_MAX": "3"}, stdout=subprocess.PIPE))
+        script = self.enter_context(running(*command, stdout=subprocess.PIPE))
         ready = next(line for line in script.stdout if line.startswith("READY "))
         self._nodes |= {node["id"]: node for node in json.loads(ready.removeprefix("READY "))["nodes"]}

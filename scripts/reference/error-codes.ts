@@ -102,6 +102,10 @@ const shared = {
     "Repeat the call. The client tries the other endpoints by itself.",
   ),
   not_failed: error("A retry has found no failure.", "Resume a paused run. Reset or fork one that has ended."),
+  owed: error(
+    "A restart would delete a run whose compensation has failed.",
+    "Retry or settle that compensation. Or undo its work by hand, and delete the run.",
+  ),
   not_found: both(
     "The run, the step or the schedule does not exist, or retention has deleted it.",
     "Check the ID and the namespace.",

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "vitest";
+import { defaultVersion } from "../../protocol/frozen/features.js";
 
 export interface RawAnswer {
   /** 0: the connection was closed without an answer. */
@@ -45,7 +46,7 @@ export function expectRefusal(
   expect(answer.status).toBe(status);
   expect(answer.head).toContain("application/problem+json");
   expect(answer.head).toMatch(/^Slct-Index: \d+\r?$/im);
-  expect(answer.head).toMatch(/^Slct-Cluster-Version: 3\r?$/im);
+  expect(answer.head).toMatch(new RegExp(`^Slct-Cluster-Version: ${defaultVersion}\\r?$`, "im"));
   expect(answer.head).toMatch(/^Date: .+ GMT\r?$/im);
   expect((JSON.parse(answer.body) as { code: string }).code).toBe(code);
 }

@@ -68,7 +68,7 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
   beforeAll(async () => {
     const root = mkdtempSync(join(tmpdir(), "slct-released-"));
     cluster = TestCluster.over(root, await open(folder, root), 1);
-    await cluster.startBuild("n1", mainFile, ["--cluster-version-max", "3"]);
+    await cluster.startBuild("n1", mainFile);
   });
   afterAll(() => cluster.close());
 

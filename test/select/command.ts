@@ -56,6 +56,11 @@ function parseRests(text: string) {
     .map(([pool = "", time = ""]) => ({ ...parseNeed(pool), forMs: parseDuration(time) }));
 }
 
+/** `labels=a=1,b=2`. An empty list removes them. */
+function parseLabels(text: string): readonly string[] | null {
+  return text === "" ? null : list(text);
+}
+
 function parseBody(options: Options) {
   const uri = options.get("callback");
   const callback: Callback | undefined = uri === undefined ? undefined : { type: 1, uri };
@@ -69,6 +74,7 @@ function parseBody(options: Options) {
     ...(options.has("atend") && { atEnd: parseCloses(options.get("atend") ?? "") }),
     ...(options.has("limit") && { limit: parseLimit(options.get("limit") ?? "") }),
     ...(options.has("priority") && { priority: Number(options.get("priority")) }),
+    ...(options.has("labels") && { labels: parseLabels(options.get("labels") ?? "") }),
     ...optional("resumeOn", options.get("resumeon")),
   };
 }

@@ -202,7 +202,7 @@ function winnerOf(applied: Applied, after: Records, state: ModelState, select: M
 
 function play(run: Run, steps: readonly number[]): void {
   const [first = 0] = steps;
-  const version = Math.min(1 + (first % 4), newestVersion);
+  const version = Math.min(1 + (first % 5), newestVersion);
   run.apply({ kind: "configure", seed: new Uint8Array(16).fill(first), settings: { ...settings, version } });
   for (const step of steps) run.step(step);
   run.finish();

@@ -111,7 +111,9 @@ export const notPublic: readonly TestRule[] = [
   },
   {
     asserts: "the number of the cluster version",
-    tests: testsOf("0.3.0", { "test/e2e/readme.test.ts": ["the commands of docs/api/reference.md"] }),
+    tests: releases.flatMap((release) =>
+      testsOf(release, { "test/e2e/readme.test.ts": ["the commands of docs/api/reference.md"] }),
+    ),
   },
   {
     asserts: "the paths of the files in the package",

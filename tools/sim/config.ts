@@ -76,7 +76,7 @@ export const storeKinds = ["simulated", "real"] as const;
 export type StoreKind = (typeof storeKinds)[number];
 /** One of this many seeds uses real stores. */
 const realEvery = 10;
-/** One of this many seeds stays at the cluster version before the newest. */
+/** One of this many seeds stays at one of the two cluster versions before the newest. */
 const earlierEvery = 7;
 
 export interface SimConfig {
@@ -139,7 +139,7 @@ export function drawConfig(seed: number, store: StoreKind = seed % realEvery ===
   const spares = has("members") ? random.pick([1, 2, 3]) : 0;
   return {
     ...{ seed, store, nodes, spares },
-    clusterVersion: newestVersion - Number(seed % earlierEvery === 0),
+    clusterVersion: seed % earlierEvery === 0 ? newestVersion - 1 - (seed % 2) : newestVersion,
     clients: random.pick([1, 2, 4, 8]),
     requests: random.pick([100, 200, 400, 800]),
     thinkMs: random.pick([20, 100, 300, 1000]),

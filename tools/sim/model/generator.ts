@@ -10,7 +10,7 @@ import { dataInStateMax } from "../../../select/data.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import { journalOf } from "./journals.js";
-import { conditionOf, endTraitsOf, lifeOf, startOf, takeOf } from "./life-draws.js";
+import { conditionOf, debtOf, endTraitsOf, lifeOf, startOf, takeOf } from "./life-draws.js";
 import { chans, ids } from "./names.js";
 import { digestOf, optional, respell } from "./spelling.js";
 import type { ModelState } from "./records.js";
@@ -234,10 +234,11 @@ export function patchOf(context: Context): PatchCommand {
   return { ...head, ...body, digest: digestOf({ patch: body }), ...waitOf(context) };
 }
 
-/** Adds the fields of cluster version 3. */
+/** Adds the fields of cluster versions 3 and 4. */
 export function withLife<C extends PutCommand | PatchCommand>({ world, random }: Context, command: C): C {
   if (world.version < 3) return command;
-  const more = lifeOf(random, command.id, world.states.get(command.id));
+  const life = lifeOf(random, command.id, world.states.get(command.id));
+  const more = { ...life, ...(world.version > 3 && debtOf(random)) };
   return { ...command, ...more, digest: command.digest + digestOf(more) };
 }
 

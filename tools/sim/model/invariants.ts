@@ -2,6 +2,8 @@
  * What must be true of the records after each entry, checked over all records. It knows the types of the records, but
  * not the engine.
  */
+import { has } from "../../../protocol/frozen/features.js";
+import { owedLabel } from "../../../protocol/frozen/names.js";
 import { dataInStateMax } from "../../../select/data.js";
 import { historyKeys } from "../../../select/history.js";
 import { dueOf, keys } from "../../../select/keys.js";
@@ -11,6 +13,7 @@ import { checkLimits } from "./limits.js";
 import { checkJournals } from "./journals.js";
 import type { Deadline } from "../../../select/timer.js";
 import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
+import { versionOf } from "../../../select/version.js";
 
 /** All records of one store, sorted by kind. Names that clients choose contain no `\0`, so keys can be split. */
 export interface Records {
@@ -246,7 +249,10 @@ function checkState(records: Records, state: State, report: Report): void {
     if (!records.deadlines.has(one[0])) report(`${state.id}: a deadline is not armed`);
     if (one[1] !== undefined && dueOf(one[0]) !== one[1]) report(`${state.id}: armed for another time`);
   }
-  if (((state.status === "done" || state.status === "failed") && !state.limit) !== (state.retainKey !== undefined))
+  const isRemovable = (state.status === "done" || state.status === "failed") && !state.limit;
+  // A state that owes has a removal only if an earlier cluster version has armed it.
+  const isKept = has(versionOf(records.meta), "debts") && state.labels?.includes(owedLabel) === true;
+  if (state.retainKey === undefined ? isRemovable && !isKept : !isRemovable)
     report(`${state.id}: ${state.status}, retention wrong`);
 }
 

@@ -25,6 +25,7 @@ export function objectToVerb(world: World, command: StateCommand, state: ModelSt
   }
   const add = (objections: Objections) => objections.forEach((code) => found.add(code));
   if (command.kind === "delete" && !command.force) add(objectToLock(state, command.lock, world.nowMs));
+  if (command.kind === "delete" && !command.force && state.owes) found.add("owed");
   if (command.kind === "unlock" || command.kind === "callbackFailed") {
     add(objectToLock(state, command.lock, world.nowMs));
   }

@@ -1,6 +1,7 @@
 /**
  * The random parts of commands that cluster version 3 adds: takes, limits, changes without a lock, and what ends with a state.
  */
+import { owedLabel } from "../../../protocol/frozen/names.js";
 import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../select/command.js";
 import { rawOf } from "../../../select/json.js";
 import type { Closing, Limit, Need, Take } from "../../../select/types.js";
@@ -43,6 +44,11 @@ export function endTraitsOf(random: Random): Traits {
     ...(random.chance(0.15) && { atEnd: random.chance(0.2) ? null : [closingOf(random), closingOf(random)] }),
     ...(random.chance(0.4) && { resumeOn: random.pick(["1", "1", "2", null]) }),
   };
+}
+
+/** The label that keeps a state from cluster version 4 on, another label, or none. */
+export function debtOf(random: Random): Traits {
+  return random.chance(0.3) ? { labels: random.pick([[owedLabel], [owedLabel], ["slct=retrying"], null]) } : {};
 }
 
 function limitOf(random: Random, { fallback }: Need): Limit {

@@ -217,7 +217,7 @@ export class Model {
   #retain(state: ModelState): void {
     const { world } = this;
     const busy = state.lock !== undefined || state.paused !== undefined || state.anonymous !== undefined;
-    if (busy || state.limit || state.selects.length > 0) {
+    if (busy || state.limit || state.owes || state.selects.length > 0) {
       world.disarm(state, "retain");
       state.retainUntilMs = undefined;
     } else if (state.retainUntilMs === undefined) {

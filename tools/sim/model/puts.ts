@@ -2,6 +2,7 @@
  * PUT and PATCH in the naive model, in the order Cancel, Reopen, Make, Close, Own, own selects, Spawn, Disown, Send.
  */
 import type { ErrorCode } from "../../../protocol/errors.js";
+import { owedLabel } from "../../../protocol/frozen/names.js";
 import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec, Traits } from "../../../select/command.js";
 import type { Answer } from "../../../select/outcome.js";
 import type { SelectSpec } from "../../../select/types.js";
@@ -36,7 +37,8 @@ function create(world: World, spec: SpawnSpec | PutCommand): ModelState {
   return state;
 }
 
-function writeTraits(state: ModelState, { limit, atEnd, resumeOn }: Traits): void {
+function writeTraits(state: ModelState, { limit, atEnd, resumeOn, labels }: Traits): void {
+  if (labels !== undefined) state.owes = labels?.includes(owedLabel) === true;
   if (limit !== undefined) state.limit = limit ?? undefined;
   if (atEnd !== undefined) state.atEnd = atEnd ?? undefined;
   if (resumeOn !== undefined) state.resumeOn = resumeOn ?? undefined;
@@ -148,6 +150,7 @@ export function runPut(world: World, command: PutCommand | PatchCommand, refusal
   const objections: Objections = new Set(meetsConditions(world, command, found) ? [] : ["version_mismatch"]);
   const start = command.kind === "put" && command.lock === undefined ? command : undefined;
   const old = start?.ifEnded && found && hasEnded(world, found) ? found : undefined;
+  if (old?.owes) return { refuse: objections.add("owed") };
   if (start && found && !old) return tell(world, start, { state: found, objections, refusal });
   if (found && isConditionalClose(command)) return closeIf(world, command, { state: found, objections });
 

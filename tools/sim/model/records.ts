@@ -35,6 +35,8 @@ export interface ModelState {
   paused?: string;
   /** It ends as `failed`. */
   failed?: boolean;
+  /** It has the label `slct=owed`. */
+  owes?: boolean;
   delayedUntilMs?: number;
   callback?: string | undefined;
   data?: Value;

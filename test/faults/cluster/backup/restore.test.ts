@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { findBackup } from "../../../../cluster/backup/find.js";
 import type { StateMark } from "../../../../cluster/links.js";
 import { openObjectStore } from "../../../../objects/open.js";
+import { defaultVersion } from "../../../../protocol/frozen/features.js";
 import { randomOf } from "../../../raft/node.js";
 import { addressOf } from "../../../cluster/local-member.js";
 import { flipBit, Site } from "../../../cluster/backup/site.js";
@@ -28,7 +29,7 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   };
   await work();
   for (const id of ["n1", "n2", "n3"]) await site.restart(id);
-  await cluster.until(() => cluster.node("n1").clusterVersion === 3);
+  await cluster.until(() => cluster.node("n1").clusterVersion === defaultVersion);
   await work();
   await site.start("n4", { join: true });
   await cluster.node("n1").change({ kind: "add", ...addressOf("n4") });
@@ -44,7 +45,7 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   const restored = [];
   for (const { index } of marks) restored.push(await site.restore({ index }));
   expect(restored.map(markOf)).toEqual(marks.map(markOf));
-  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([2, 3]);
+  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([2, defaultVersion]);
 });
 
 test("a restore stops at a time, and says when the backup does not have it", async () => {
