@@ -270,7 +270,19 @@ const reason = maybe(["string"], { maxLength: 1024 });
 const taskLock = maybe(["string"], { description: "From the poll." });
 const dryRun = Type.Optional(Type.Boolean({ description: "Only say what would happen." }));
 const now = Type.Optional(Type.Boolean({ description: "Steps in backoff try at once, also in awaited runs." }));
+const force = Type.Optional(Type.Boolean({ description: "Accept the risk that a refusal has named." }));
+const dropSignals = Type.Optional(
+  Type.Boolean({ description: "Discard the signals that it has read in the part that it repeats." }),
+);
 const repair = { Reason: reason, DryRun: dryRun };
+const fork = {
+  ID: maybe(["string"], { description: "Of the new run, or only its key. Default: a new key." }),
+  From: point,
+  CodeVersion: maybe(["string", "integer"], { description: "Of the new run." }),
+  Force: force,
+};
+/** A field that the route knows only to refuse it with advice. */
+const mustBeFalse = (advice: string) => Type.Optional(Type.Boolean({ description: `True is refused. ${advice}` }));
 
 const selection = {
   Type: Type.Optional(Type.String({ description: "The workflow or queue. This or Prefix is needed." })),
@@ -343,12 +355,13 @@ export const runBodies = {
   }),
   CancelBody: Type.Object({ Reason: json("Any JSON. The code of the run gets it.") }),
   TerminateBody: Type.Object({ Reason: reason }),
-  RetryRunBody: Type.Object({ From: point, Now: now, ...repair }, strict),
+  RetryRunBody: Type.Object({ From: point, Now: now, DropSignals: dropSignals, Force: force, ...repair }, strict),
   SettleBody: Type.Object(
     {
       Step: point,
       Value: json("Any JSON: what the step returns."),
       Error: json("In place of Value, what it throws: a string, or an object with Message, Code and Details."),
+      Force: force,
       ...repair,
     },
     strict,
@@ -357,19 +370,27 @@ export const runBodies = {
     {
       From: point,
       CodeVersion: maybe(["string", "integer"], { description: "The run continues with this version." }),
-      DropSignals: Type.Optional(Type.Boolean({ description: "Discard the signals that it has read since From." })),
+      DropSignals: dropSignals,
+      Force: force,
       ...repair,
     },
     strict,
   ),
   ResumeRunBody: Type.Object(repair, strict),
-  ForkBody: Type.Object({
-    ID: maybe(["string"], { description: "Of the new run, or only its key. Default: a new key." }),
-    From: point,
-    CodeVersion: maybe(["string", "integer"], { description: "Of the new run." }),
-  }),
+  ForkBody: Type.Object({ ...fork, DryRun: mustBeFalse("Use /run/{id}/fork/preview.") }),
+  PreviewForkBody: Type.Object(fork, strict),
   EndRunsBody: Type.Object({ ...selection, Reason: reason }, strict),
-  RetryRunsBody: Type.Object({ ...selection, From: point, Now: now, Reason: reason }, strict),
+  RetryRunsBody: Type.Object(
+    {
+      ...selection,
+      From: point,
+      Now: now,
+      DropSignals: dropSignals,
+      Force: mustBeFalse("Force the runs one by one."),
+      Reason: reason,
+    },
+    strict,
+  ),
   TellRunsBody: Type.Object(
     { ...selection, Inbox: name, Data: json("Any JSON: what p.inbox gives."), Headers: headers },
     strict,

@@ -18,7 +18,15 @@ import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
 import { getRun } from "./handlers/run-wait.js";
 import { askRun, cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun, resetRun } from "./handlers/runs.js";
-import { resumePausedRun, retryRun, settleStep, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
+import {
+  previewForkOfRun,
+  resumePausedRun,
+  retryRun,
+  settleStep,
+  tellRun,
+  terminateRun,
+  type RunHandler,
+} from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { openSession, postToSession } from "./handlers/sessions.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
@@ -95,6 +103,7 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/settle", right: "names", methods: { POST: overStates(settleStep) } },
   { path: "/run/:id/resume", right: "names", methods: { POST: overStates(resumePausedRun) } },
   { path: "/run/:id/fork", right: "names", methods: { POST: overStates(forkRun) } },
+  { path: "/run/:id/fork/preview", right: "names", methods: { POST: overStates(previewForkOfRun) } },
   {
     path: "/definition/:type",
     right: "names",

@@ -217,5 +217,5 @@ function noRoute(req: IncomingMessage): SlctError {
 
 /** More parts than a route has. */
 const namedPath = /^\/(state|channel|run)\/(.+\/.+)$/;
-const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork|stream\/[^/]+)$/;
+const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork|fork\/preview|stream\/[^/]+)$/;
 const emptyName = /^\/(state|channel|run)\/(\/|$)/;

@@ -6,7 +6,7 @@ import { SlctError } from "../../protocol/errors.js";
 import { ask } from "../../runs/ask.js";
 import { changeRuns, type Action } from "../../runs/bulk.js";
 import { cancel, terminate } from "../../runs/end.js";
-import { fork } from "../../runs/fork.js";
+import { fork, previewFork } from "../../runs/fork.js";
 import { listRuns } from "../../runs/list.js";
 import { readRun } from "../../runs/read.js";
 import { reset } from "../../runs/reset.js";
@@ -145,7 +145,8 @@ export const retryRun: RunHandler = async (exchange, service) => {
   const body = await bodyOf(exchange, "RetryRunBody");
   const { id, ...options } = repairOf(exchange, body);
   checkChange(service, id, "retry");
-  const retried = await retryOrTryNow(service, id, { ...options, from: pointOf(body.From), isNow: body.Now });
+  const own = { from: pointOf(body.From), isNow: body.Now, dropsSignals: body.DropSignals, isForced: body.Force };
+  const retried = await retryOrTryNow(service, id, { ...options, ...own });
   return answer(exchange, retried, { isChanged: !body.DryRun });
 };
 
@@ -155,14 +156,19 @@ export const settleStep: RunHandler = async (exchange, service) => {
   const step =
     textOf(body.Step?.toString(), "Step") ?? refuse("Give Step: the name of a step, or its Op in the timeline.");
   checkChange(service, id, "settle");
-  const settled = await settle(service, id, { ...options, step, outcome: outcomeOf(body) });
+  const settled = await settle(service, id, { ...options, step, outcome: outcomeOf(body), isForced: body.Force });
   return answer(exchange, settled, { isChanged: !body.DryRun });
 };
 
 export const resetRun: RunHandler = async (exchange, service) => {
   const body = await neededBodyOf(exchange, "ResetBody");
   const { id, ...options } = repairOf(exchange, body);
-  const own = { from: pointOf(body.From), version: versionOf(body.CodeVersion), dropsSignals: body.DropSignals };
+  const own = {
+    from: pointOf(body.From),
+    version: versionOf(body.CodeVersion),
+    dropsSignals: body.DropSignals,
+    isForced: body.Force,
+  };
   checkChange(service, id, "reset");
   return answer(exchange, await reset(service, id, { ...options, ...own }), { isChanged: !body.DryRun });
 };
@@ -175,9 +181,18 @@ export const resumePausedRun: RunHandler = async (exchange, service) => {
 
 export const forkRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
-  const made = await fork(service, id, { ...forkOf(await bodyOf(exchange, "ForkBody")), requestId });
+  const body = await bodyOf(exchange, "ForkBody");
+  if (body.DryRun) refuse("For the dry run of a fork, send the other fields to /run/{id}/fork/preview.");
+  const made = await fork(service, id, { ...forkOf(body), requestId });
   const { isCreated: isChanged } = made;
   return answer(exchange, await readRun(service, made.id), { status: isChanged ? 201 : 200, isChanged });
+};
+
+/** This is a route and not a field, because a node of 0.4.0 would ignore the field and start the fork. */
+export const previewForkOfRun: RunHandler = async (exchange, service) => {
+  const { id, requestId } = changeOf(exchange);
+  const options = { ...forkOf(await bodyOf(exchange, "PreviewForkBody")), requestId };
+  return answer(exchange, await previewFork(service, id, options), { isChanged: false });
 };
 
 export function changeByFilter(action: Action): RunHandler {

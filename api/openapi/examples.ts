@@ -27,6 +27,7 @@ export const examples: Readonly<Partial<Record<BodyName, object>>> = {
   ResumeRunBody: { Reason: "the fix is deployed" },
   TellRunsBody: { Type: "order", Labels: { customer: "7" }, Inbox: "blocked", Data: true, DryRun: true },
   ForkBody: { ID: "18" },
+  PreviewForkBody: { ID: "18" },
   EndRunsBody: { Type: "order", Labels: { tenant: "acme" }, Status: "paused", DryRun: true },
   RetryRunsBody: { Type: "order", DryRun: true },
   HeartbeatBody: { Lock: "17-4f1c", Details: { page: 3 } },

@@ -149,6 +149,13 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Run", 201: "Run" },
     errors: [...body, "not_found", "exists", "encoded", "busy"],
   },
+  "POST /run/{id}/fork/preview": {
+    summary: "Tell what a fork would repeat, and start nothing.",
+    parameters: runMutation,
+    body: "PreviewForkBody",
+    answers: { 200: "Retried" },
+    errors: [...body, "not_found", "exists", "encoded", "busy"],
+  },
   "GET /run": {
     summary: "List and count runs by prefix, type, status, label, time, or the channel they wait on.",
     parameters: [

@@ -7,7 +7,7 @@ import { SlctError } from "../../protocol/errors.js";
 import type { Completion, Letter } from "../../protocol/run.js";
 import { statusFilters } from "../../protocol/runs.js";
 import { headersLengthMax, headersOf } from "../../protocol/start.js";
-import type { Selection } from "../../runs/bulk.js";
+import { noForce, type Selection } from "../../runs/bulk.js";
 import type { ForkOptions } from "../../runs/fork.js";
 import type { Start } from "../../runs/start.js";
 import type { BodyOf } from "../bodies.js";
@@ -44,8 +44,8 @@ export function letterOf({ Data, Headers }: Pick<BodyOf<"TellBody">, "Data" | "H
   return { value: valueOf(Data, "Data") ?? null, raw: "outside", ...headers };
 }
 
-export function forkOf({ ID, From, CodeVersion }: BodyOf<"ForkBody">): ForkOptions {
-  return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion) };
+export function forkOf({ ID, From, CodeVersion, Force }: BodyOf<"PreviewForkBody">): ForkOptions {
+  return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion), isForced: Force };
 }
 
 export function outcomeOf(body: BodyOf<"SettleBody">): Completion {
@@ -65,6 +65,7 @@ export type SelectionBody = Partial<BodyOf<"EndRunsBody"> & BodyOf<"RetryRunsBod
 /** An empty filter is often a variable that was not set. Without it, the action would reach more runs than were meant. */
 export function selectionOf(body: SelectionBody, idBytesMax: number): Selection {
   const { Type, Prefix, Status, DryRun, Cursor, Limit } = body;
+  if (body.Force) refuse(noForce);
   const Labels = labelsOf(body.Labels);
   const CodeVersion = versionOf(body.CodeVersion);
   for (const [name, value] of Object.entries({ Type, Prefix, Status, Labels, CodeVersion }))
@@ -81,6 +82,7 @@ export function selectionOf(body: SelectionBody, idBytesMax: number): Selection 
     Reason: textOf(body.Reason, "Reason"),
     From: pointOf(body.From),
     Now: body.Now,
+    DropSignals: body.DropSignals,
     signal: body.Inbox === undefined ? undefined : { inbox: textOf(body.Inbox, "Inbox") ?? "", letter: letterOf(body) },
   };
 }

@@ -1,4 +1,5 @@
 /** The buttons of actions, for one item or for marked rows. A token gets no button for which it has no right. */
+import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
 import { mayWrite } from "../data/session.js";
 import { question, report } from "./dialog.js";
@@ -13,6 +14,8 @@ export interface Action<T> {
   readonly asks?: true;
   /** As in a question. `run` gets their values. */
   readonly fields?: Record<string, string>;
+  /** What the action would do to a marked row. The question shows it. */
+  readonly preview?: (item: T) => Promise<ComponentChild>;
   readonly fits: (item: T) => boolean;
   readonly run: (item: T, ...values: string[]) => Promise<unknown>;
 }
@@ -41,7 +44,7 @@ export function useMarks<T extends Item>(actions: Record<string, Action<T>>, nou
     );
   }
 
-  const buttons = Object.entries(actions).map(([verb, { effect, fields = {}, fits, run }]) => {
+  const buttons = Object.entries(actions).map(([verb, { effect, fields = {}, preview, fits, run }]) => {
     let left = marked.filter(fits);
     const title = `${verb} ${count(left.length, noun)}`;
     /** A row that refuses stays marked and stops no other. */
@@ -56,11 +59,12 @@ export function useMarks<T extends Item>(actions: Record<string, Action<T>>, nou
       if (left.length > 0)
         throw new Error([`${count(left.length, noun)} did not change.`, ...refused.values()].join("\n"));
     }
-    return (
-      left.length > 0 && (
-        <Button text={`${title}…`} run={() => question.set({ title, text: effect, fields, run: runAll })} />
-      )
-    );
+    async function ask() {
+      const text: ComponentChild[] = [effect];
+      if (preview) for (const item of left) text.push(await preview(item));
+      question.set({ title, text, fields, run: runAll });
+    }
+    return left.length > 0 && <Button text={`${title}…`} run={ask} />;
   });
   const bar = marked.length > 0 && (
     <div class="marked row">

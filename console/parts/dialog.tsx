@@ -12,6 +12,8 @@ export interface Question {
   readonly fields?: Record<string, string | false>;
   /** Gets the values of the fields. The first word of the title is on its button. */
   readonly run?: (...values: string[]) => Promise<unknown>;
+  /** Gets the values of the fields after a click on a check box, also on one in `text`. */
+  readonly toggled?: (...values: string[]) => void;
 }
 
 export const question = cell<Question | undefined>(undefined);
@@ -37,17 +39,25 @@ export function Overlay() {
   return [asked && <Dialog key={asked} {...asked} />, <output class="toast">{message}</output>];
 }
 
-function Dialog({ title, text, fields = {}, run }: Question) {
+function Dialog({ title, text, fields = {}, run, toggled }: Question) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [{ isBusy, problem }, setState] = useState({ isBusy: false, problem: "" });
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const close = () => dialog.current?.close();
+  function values() {
+    const inputs = [...(dialog.current?.querySelectorAll<HTMLInputElement>(":scope > label > *") ?? [])];
+    return inputs.map(({ type, value, checked }) => (type === "checkbox" ? String(checked) : value));
+  }
+  function changed({ target }: Event) {
+    if ((target as HTMLInputElement).type !== "checkbox" || !toggled) return;
+    setState({ isBusy, problem: "" });
+    toggled(...values());
+  }
   async function submit() {
     if (isBusy) return;
     setState({ isBusy: true, problem: "" });
     try {
-      const inputs = [...(dialog.current?.querySelectorAll<HTMLInputElement>("textarea, input") ?? [])];
-      await run?.(...inputs.map(({ type, value, checked }) => (type === "checkbox" ? String(checked) : value)));
+      await run?.(...values());
       close();
     } catch (error) {
       setState({ isBusy: false, problem: (error as Error).message });
@@ -55,7 +65,7 @@ function Dialog({ title, text, fields = {}, run }: Question) {
     refresh();
   }
   return (
-    <dialog ref={dialog} class="box" aria-label={title} aria-busy={isBusy}>
+    <dialog ref={dialog} class="box" aria-label={title} aria-busy={isBusy} onChange={changed}>
       <h1>{title}</h1>
       <div class="soft">{text}</div>
       {Object.entries(fields).map(([label, value]) => (

@@ -1,6 +1,6 @@
 /** What a person can do to runs. */
 import { runPath } from "../../protocol/paths.js";
-import type { RecordOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { inboxesOf } from "../../protocol/waiting.js";
 import { unless } from "../../sdk/values/errors.js";
 import { valueOf } from "../data/json.js";
@@ -11,8 +11,7 @@ import { resume } from "../parts/actions.js";
 import { Buttons, type Action } from "../parts/buttons.js";
 import { question, toast } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
-import { askToRetry, mayRetry } from "./repairs.js";
-import { nameOf } from "./words.js";
+import { askToFork, askToRetry, mayRetry, previewRetry } from "./repairs.js";
 
 const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
   effect,
@@ -33,6 +32,7 @@ export const mayFork = ({ Type, Activity, Codec }: RunSummaryOut) => !Activity &
 export const markedActions: Record<string, Action<RunSummaryOut>> = {
   Retry: {
     effect: "Each run goes on where it failed.",
+    preview: previewRetry,
     fits: mayRetry,
     // The retry of a parent may have retried this run already.
     run: ({ ID }) => post(`${runPath(ID)}/retry`, {}).catch(unless("not_failed")),
@@ -56,22 +56,6 @@ export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0]?.in
   }
   const text = "The signal stays in the inbox until the code reads it.";
   question.set({ title: `Tell ${ID}`, text, fields: { Inbox: inbox, "Value, as JSON": "true" }, run });
-}
-
-export function askToFork({ ID, CodeVersion = "" }: RunOut, from?: RecordOut): void {
-  async function run(id: string, version: string) {
-    const body = { ID: id.trim() || undefined, From: from?.Op, CodeVersion: version.trim() || undefined };
-    location.assign(runUrl((await post<{ ID: string }>(`${runPath(ID)}/fork`, body)).ID));
-  }
-  const start = from
-    ? `keeps the results before ${nameOf(from)}, and goes on from there`
-    : "begins with the same input";
-  question.set({
-    title: `Fork ${ID}`,
-    text: `A new run ${start}. Its steps get new idempotency keys. This run does not change.`,
-    fields: { "ID of the new run (optional)": "", "Version of the code": CodeVersion },
-    run,
-  });
 }
 
 export function askToStart(type: string): void {

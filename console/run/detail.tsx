@@ -20,8 +20,8 @@ import { Party, Process } from "../parts/names.js";
 import { Button, Facts, Link } from "../parts/page.js";
 import { problemLabels } from "../parts/problems.js";
 import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/time.js";
-import { askToFork, mayFork } from "./actions.js";
-import { repairButtons } from "./repairs.js";
+import { mayFork } from "./actions.js";
+import { askToFork, repairButtons } from "./repairs.js";
 import { Trace } from "./trace.js";
 import { kindText, nameOf } from "./words.js";
 

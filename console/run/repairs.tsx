@@ -1,12 +1,13 @@
-/** The repairs of a run. Each shows its dry run first, and asks for a reason. */
+/** The repairs of a run. Each shows its dry run first. */
 import { runPath } from "../../protocol/paths.js";
-import type { AgainOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import { randomHex } from "../../sdk/client/request.js";
 import { valueOf } from "../data/json.js";
+import { runUrl } from "../data/route.js";
 import { mayWrite, post } from "../data/session.js";
-import { question, showError, toast, type Question } from "../parts/dialog.js";
+import { toast, type Question } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
-import { Table, type Columns } from "../parts/table.js";
-import { count } from "../parts/time.js";
+import { askWithPlan, Plan } from "./plan.js";
 import { nameOf } from "./words.js";
 
 /** The nodes cannot read the journal behind a codec. */
@@ -35,12 +36,24 @@ export function repairButtons(run: RunOut, of: string, record: RecordOut) {
 }
 
 export const askToRetry = ({ ID }: RunOut, from?: RecordOut) =>
-  ask(ID, "retry", { title: `Retry ${ID}${from ? ` from ${nameOf(from)}` : ""}`, body: { From: from?.Op } });
+  ask(ID, "retry", {
+    title: `Retry ${ID}${from ? ` from ${nameOf(from)}` : ""}`,
+    body: { From: from?.Op },
+    fields: dropField,
+    read: (drops) => ({ DropSignals: flagOf(drops) }),
+  });
+
+/** For a marked row, which cannot be forced. */
+export async function previewRetry({ ID }: RunSummaryOut) {
+  const plan = post<RetryOut>(`${runPath(ID)}/retry`, { DryRun: true });
+  const shown = await plan.then(Plan, ({ message }: Error) => <p role="alert">{message}</p>);
+  return [<h2>{ID}</h2>, shown];
+}
 
 const askToSettle = (id: string, step: RecordOut) =>
   ask(id, "settle", {
     title: `Settle ${nameOf(step)} of ${id}`,
-    body: { Step: step.Op, Value: null },
+    body: { Step: step.Op },
     fields: { "It returns, as JSON": "null", "Or it fails with this message": "" },
     read: (value, error) => ({ Value: valueOf(value), Error: error || undefined }),
   });
@@ -49,54 +62,41 @@ const askToReset = ({ ID, CodeVersion = "" }: RunOut, to: RecordOut) =>
   ask(ID, "reset", {
     title: `Reset ${ID} to ${nameOf(to)}`,
     body: { From: to.Op },
-    fields: { "Version of the code": CodeVersion, "Drop the signals that it has read since": false },
-    read: (version, drops) => ({ CodeVersion: version.trim() || undefined, DropSignals: drops === "true" }),
+    fields: { "Version of the code": CodeVersion, ...dropField },
+    read: (version, drops) => ({ CodeVersion: version.trim() || undefined, DropSignals: flagOf(drops) }),
   });
+
+export function askToFork({ ID, CodeVersion = "" }: RunOut, from?: RecordOut): Promise<void> {
+  const path = `${runPath(ID)}/fork`;
+  // The dry run and the fork must name the same run.
+  const key = randomHex(16);
+  const start = from
+    ? `keeps the results before ${nameOf(from)}, and goes on from there`
+    : "begins with the same input";
+  return askWithPlan({
+    title: `Fork ${ID}`,
+    text: `A new run ${start}. This run does not change.`,
+    fields: { "ID of the new run (optional)": "", "Version of the code": CodeVersion },
+    read: (id, version) => ({ ID: id.trim() || key, From: from?.Op, CodeVersion: version.trim() || undefined }),
+    preview: (body) => post(`${path}/preview`, body),
+    apply: async (body) => location.assign(runUrl((await post<RunOut>(path, body)).ID)),
+  });
+}
+
+const dropField = { "Drop the signals that it has read in the repeated part": false } as const;
+/** A node of an earlier release refuses a field that it does not know, so a flag is sent only if it is set. */
+const flagOf = (checked: string) => checked === "true" || undefined;
 
 /** `read` turns the values of the fields into a further part of the body. */
 type Repair = Pick<Question, "title" | "fields"> & { body?: object; read?: (...values: string[]) => object };
 
-async function ask(id: string, verb: string, { title, body, fields: own, read }: Repair): Promise<void> {
-  const send = (more: object) => post<RetryOut>(`${runPath(id)}/${verb}`, { ...body, ...more });
-  const fields = { ...own, "Reason (optional)": "" };
-  const run = (...values: string[]) =>
-    send({ ...read?.(...values), Reason: values.at(-1) || undefined }).then(() => toast.set("The run goes on."));
-  await send({ DryRun: true }).then(
-    (plan) => question.set({ title, text: <Plan {...plan} />, fields, run }),
-    showError,
-  );
-}
-
-const againColumns: Columns<AgainOut> = {
-  Run: ({ ID }) => ID,
-  Work: (again) => nameOf(again),
-  Keys: ({ Keys }) => Keys,
-};
-
-function Plan({ Again, MaybeAgain, Owed = [], Cancelled = [], Signals = 0, Warnings = [], Complete }: RetryOut) {
-  const hasNewKeys = [...Again, ...MaybeAgain].some(({ Keys }) => Keys === "new");
-  return (
-    <div class="plan">
-      {Owed.map((id) => (
-        <p>A compensation of {id} has failed. The retry only finishes it, and the run ends with its first error.</p>
-      ))}
-      {Warnings.map((warning) => (
-        <p>{warning}</p>
-      ))}
-      <h2>Runs again</h2>
-      <Table columns={againColumns} items={Again} empty="No step or child. Only the code of the workflow runs again." />
-      {MaybeAgain.length > 0 && [
-        <h2>Runs again if the code did it because of the failure</h2>,
-        <Table columns={againColumns} items={MaybeAgain} />,
-      ]}
-      {Cancelled[0] && <p>These children are cancelled: {Cancelled.join(", ")}.</p>}
-      {Signals > 0 && <p>The run gets {count(Signals, "signal")} again.</p>}
-      {!Complete && <p>There is more than these lists show.</p>}
-      <p hidden={Again.length + MaybeAgain.length === 0}>
-        {hasNewKeys
-          ? "With new idempotency keys, a receiver does the work a second time."
-          : "With the same idempotency keys, a receiver can tell that it has done the work already."}
-      </p>
-    </div>
-  );
+function ask(id: string, verb: string, { title, body, fields, read }: Repair): Promise<void> {
+  const path = `${runPath(id)}/${verb}`;
+  return askWithPlan({
+    title,
+    fields: { ...fields, "Reason (optional)": "" },
+    read: (...values) => ({ ...body, ...read?.(...values), Reason: values.at(-1) || undefined }),
+    preview: (whole) => post(path, { ...whole, DryRun: true }),
+    apply: (whole) => post(path, whole).then(() => toast.set("The run goes on.")),
+  });
 }

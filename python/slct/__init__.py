@@ -8,7 +8,7 @@ import sys as _sys
 import typing as _typing
 
 from . import _star_import
-from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
+from ._answers import Attempt, ChangedRuns, ChannelInfo, Dropped, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._embedded import Embedded, embed
@@ -58,6 +58,7 @@ __all__ = [
     "Client",
     "Debounce",
     "Done",
+    "Dropped",
     "Embedded",
     "Failure",
     "Finding",

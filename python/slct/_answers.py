@@ -113,14 +113,25 @@ class Repeated:
 
 
 @dataclass(frozen=True)
+class Dropped:
+    """A value that the run `id` has received at `op`, and that a repair discards."""
+
+    id: str
+    op: str
+    kind: Literal["signal", "request", "promise", "value"]
+    name: str | None = None
+
+
+@dataclass(frozen=True)
 class RetryPlan:
     """What a repair does, or with `dry_run` would do.
 
     `again` lists the work that runs again. `maybe_again` lists work that ended after the failure, and that may run
     again. If `complete` is false, these lists were cut.
 
-    `owed` has the runs with a failed compensation, for which the retry only finishes that compensation. A reset cancels
-    the children in `cancelled`, and `signals` counts the signals that the run gets again. `warnings` are sentences for
+    `owed` has the runs with a failed compensation, for which the retry only finishes that compensation. The repair
+    cancels the children in `cancelled`, and deletes those in `deleted`, which the code starts again. `signals` counts
+    the signals that the run gets again, and `dropped` lists what it does not get again. `warnings` are sentences for
     people.
     """
 
@@ -135,6 +146,8 @@ class RetryPlan:
     signals: int = 0
     resumed: bool = False
     warnings: Sequence[str] = ()
+    deleted: Sequence[str] = ()
+    dropped: Sequence[Dropped] = ()
 
 
 @dataclass(frozen=True)
@@ -159,7 +172,13 @@ class ChannelInfo:
 
 
 _NAMES = frozenset({"id", "type", "parent", "fork_of", "child", "from_", "chan"})
-_LISTS: dict[str, type] = {"now": Record, "attempts": Attempt, "again": Repeated, "maybe_again": Repeated}
+_LISTS: dict[str, type] = {
+    "now": Record,
+    "attempts": Attempt,
+    "again": Repeated,
+    "maybe_again": Repeated,
+    "dropped": Dropped,
+}
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 
@@ -174,7 +193,7 @@ def read(kind: type[T], wire: Mapping[str, Any], namespace: Namespace) -> T:
 def _member(name: str, value: Any, namespace: Namespace) -> Any:
     if name in _NAMES:
         return namespace.local(value)
-    if name in ("owed", "cancelled"):
+    if name in ("owed", "cancelled", "deleted"):
         return [namespace.local(item) for item in value]
     if name in _LISTS:
         return [read(_LISTS[name], item, namespace) for item in value]

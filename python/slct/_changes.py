@@ -9,6 +9,7 @@ from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
+from ._runs import Started
 
 # Runs that one request changes. Each takes a write of its own.
 CHANGED_MAX = 100
@@ -20,6 +21,8 @@ def retry(
     *,
     from_: str | None = None,
     now: bool = False,
+    drop_signals: bool = False,
+    force: bool = False,
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
@@ -27,8 +30,10 @@ def retry(
     """Continues a failed run at its failure, or at `from_`: an `op` or the name of a step. Raises `not_failed`.
 
     With `now`, the steps of an open run that wait for their next attempt try at once, also in awaited children.
+    `drop_signals` discards the signals that the run has read in the part that it repeats. `force` accepts the risk
+    that a refusal has named.
     """
-    body = given(From=from_, Now=now or None, Reason=reason, DryRun=dry_run)
+    body = given(From=from_, Reason=reason, DryRun=dry_run) | _flags(Now=now, DropSignals=drop_signals, Force=force)
     return (yield from _repair(namespace, id, "retry", body, request_id))
 
 
@@ -46,6 +51,7 @@ def settle(
     *,
     value: object = ...,
     error: str | Exception | None = None,
+    force: bool = False,
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
@@ -58,7 +64,7 @@ def settle(
         outcome = {"Value": (yield from sending.write(pack(value, "value", f"The value of step {step}")))}
     else:
         outcome = {"Error": _error_body(error)}
-    body = outcome | given(Step=step, Reason=reason, DryRun=dry_run)
+    body = outcome | given(Step=step, Reason=reason, DryRun=dry_run) | _flags(Force=force)
     return (yield from _repair(namespace, id, "settle", body, request_id, sending))
 
 
@@ -78,6 +84,7 @@ def reset(
     *,
     version: str | int | None = None,
     drop_signals: bool = False,
+    force: bool = False,
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
@@ -88,7 +95,38 @@ def reset(
     """
     code_version = None if version is None else str(version)
     body = given(From=from_, CodeVersion=code_version, DropSignals=drop_signals, Reason=reason, DryRun=dry_run)
-    return (yield from _repair(namespace, id, "reset", body, request_id))
+    return (yield from _repair(namespace, id, "reset", body | _flags(Force=force), request_id))
+
+
+def fork(
+    namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None, force: bool
+) -> Call[Started]:
+    body = _fork_body(namespace, id, key, from_, version, force)
+    answer = yield Request("POST", namespace.path("run", id, "fork"), body=body)
+    return Started(namespace.local(answer.body["ID"]), answer.status == 201)
+
+
+def preview_fork(
+    namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None, force: bool
+) -> Call[RetryPlan]:
+    body = _fork_body(namespace, id, key, from_, version, force)
+    answer = yield Request("POST", namespace.path("run", id, "fork") + "/preview", body=body)
+    return read(RetryPlan, answer.body, namespace)
+
+
+def _fork_body(
+    namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None, force: bool
+) -> dict[str, Any]:
+    return given(
+        ID=None if key is None else namespace.whole(f"{id.partition('/')[0]}/{key}"),
+        From=from_,
+        CodeVersion=None if version is None else str(version),
+    ) | _flags(Force=force)
+
+
+def _flags(**flags: bool) -> dict[str, bool]:
+    """Only the flags that are set, because a node of an earlier release refuses a field that it does not know."""
+    return {name: flag for name, flag in flags.items() if flag}
 
 
 def _repair(
@@ -118,14 +156,15 @@ def change_runs(
     headers: Mapping[str, str] | None = None,
     from_: str | None = None,
     now: bool = False,
+    drop_signals: bool = False,
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
 ) -> Call[ChangedRuns]:
     """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
 
-    `inbox`, `data` and `headers` are for `tell`, and `from_` and `now` are for `retry`. The call is not atomic. If it
-    is interrupted, repeat it with the same `request_id`, and each run is changed once.
+    `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. The call is not
+    atomic. If it is interrupted, repeat it with the same `request_id`, and each run is changed once.
     """
     if verb not in ("cancel", "terminate", "retry", "resume", "tell"):
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
@@ -142,11 +181,10 @@ def change_runs(
         Data=(yield from sending.write(pack(data, "data", f"The signal {inbox}"))),
         Headers=encode(headers, "headers"),
         From=from_,
-        Now=now or None,
         Reason=reason,
         DryRun=dry_run,
         Limit=CHANGED_MAX,
-    )
+    ) | _flags(Now=now, DropSignals=drop_signals)
     same_id = once(uuid.uuid4().hex if request_id is None else request_id)
     changed: list[str] = []
     refused: dict[str, SlctError] = {}

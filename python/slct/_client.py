@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, overload
 
 from . import _background, _changes, _channels, _runs, _takes
+from ._answers import RetryPlan
 from ._errors import SlctError
 from ._request import Answer, Call, Duration, Namespace, drive, resume, seconds
 from ._runs import ASK_SECONDS, Started, Until
@@ -316,10 +317,18 @@ class Run(Generic[Out]):
         while not reader.is_over:
             yield from self.client._drive(reader.page(returns))
 
-    def fork(self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None) -> "Run[Out]":
+    def fork(
+        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
+    ) -> "Run[Out]":
         """Starts a new run of the same workflow, which has the results before `from_`. `id` is as for `start`."""
-        started = self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
+        started = self.client._drive(_changes.fork(self.client._namespace, self.id, id, from_, version, force))
         return Run(self.client, started.id, started.created, self._returns)
+
+    def preview_fork(
+        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
+    ) -> RetryPlan:
+        """Tells what `fork` would repeat, and starts nothing."""
+        return self.client._drive(_changes.preview_fork(self.client._namespace, self.id, id, from_, version, force))
 
 
 def _async(call: OfClient[P, T]) -> Callable[Concatenate["AsyncClient", P], Coroutine[Any, Any, T]]:
@@ -513,8 +522,15 @@ class AsyncRun(Generic[Out]):
                 yield published
 
     async def fork(
-        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None
+        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
     ) -> "AsyncRun[Out]":
         """As `Run.fork`."""
-        started = await self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
+        started = await self.client._drive(_changes.fork(self.client._namespace, self.id, id, from_, version, force))
         return AsyncRun(self.client, started.id, started.created, self._returns)
+
+    async def preview_fork(
+        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
+    ) -> RetryPlan:
+        """As `Run.preview_fork`."""
+        call = _changes.preview_fork(self.client._namespace, self.id, id, from_, version, force)
+        return await self.client._drive(call)

@@ -271,16 +271,6 @@ def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[
     yield Request("POST", namespace.path("run", id, "terminate"), body=given(Reason=reason))
 
 
-def fork(namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None) -> Call[Started]:
-    body = given(
-        ID=None if key is None else namespace.whole(f"{id.partition('/')[0]}/{key}"),
-        From=from_,
-        CodeVersion=None if version is None else str(version),
-    )
-    answer = yield Request("POST", namespace.path("run", id, "fork"), body=body)
-    return Started(namespace.local(answer.body["ID"]), answer.status == 201)
-
-
 def list_runs(
     namespace: Namespace,
     *,

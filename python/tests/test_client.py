@@ -114,7 +114,8 @@ def test_a_failed_run_is_retried_and_forked(client, name):
     assert run.get().status == "failed"
     run.retry()
     first = run.result(timeout=PATIENCE)
-    fork = run.fork(id=name, from_="second")
+    assert run.preview_fork(id=name, from_="second").dry_run
+    fork = run.fork(id=name, from_="second", force=True)
     assert (fork.id, fork.get().fork_of) == (f"second-try/{name}", run.id)
     assert [record.output for record in fork.timeline() if record.name == "first"] == [first]
 

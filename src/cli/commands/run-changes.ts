@@ -10,11 +10,14 @@ import { eachOf } from "../many.js";
 import { retryText } from "../runs/repair-text.js";
 import { act, type Shell } from "../shell.js";
 import { addFilterOptions, changeAll, hasFilter, report, verbs, type FilterOptions } from "./run-filter.js";
+import { dropSignalsOption, forceOption } from "./run-repairs.js";
 
 interface Options extends FilterOptions {
   readonly reason?: string;
   readonly from?: string;
   readonly now?: true;
+  readonly dropSignals?: true;
+  readonly force?: true;
 }
 
 const actions = {
@@ -48,13 +51,17 @@ export function addChange(parent: Command, action: Action, { isTerse = false } =
           "--now",
           "steps that wait for their next attempt try at once, including those of awaited children",
         ).conflicts("from"),
-      );
+      )
+      .addOption(dropSignalsOption())
+      .addOption(forceOption());
   addFilterOptions(command);
   command.action(
     act((shell, ids, options: Options) => {
       const example = shell.suggest(`run ${action} --type order --dry-run`);
       if (ids.length === 0 && (options.type ?? options.prefix) === undefined)
         throw new UsageError("name the runs: by their IDs, by --type or by --prefix", `For example: ${example}`);
+      if (options.force && (ids.length === 0 || ids.includes("-")))
+        throw new UsageError("--force needs the IDs as arguments, because each run has its own risk");
       if (ids.length === 0) return changeAll(shell, action, options, detailsOf(shell, options));
       if (hasFilter(options)) throw new UsageError("give IDs or a filter, not both");
       const change = options.dryRun ? previewOne : isTerse ? changeTersely : changeOne;
@@ -63,8 +70,15 @@ export function addChange(parent: Command, action: Action, { isTerse = false } =
   );
 }
 
-function detailsOf({ signal }: Shell, { reason, from, now }: Options): RetryRunOptions {
-  return { signal, ...(reason !== undefined && { reason }), ...(from !== undefined && { from }), ...(now && { now }) };
+function detailsOf({ signal }: Shell, { reason, from, now, dropSignals, force }: Options): RetryRunOptions {
+  return {
+    signal,
+    ...(reason !== undefined && { reason }),
+    ...(from !== undefined && { from }),
+    ...(now && { now }),
+    ...(dropSignals && { dropSignals }),
+    ...(force && { force }),
+  };
 }
 
 /** @returns false if the run has the wrong status for the action */

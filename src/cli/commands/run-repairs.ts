@@ -1,19 +1,19 @@
 /**
- * `slct run settle` and `slct run reset`: repairs at one step of one run.
+ * `slct run settle`, `reset` and `fork`: repairs at one step of one run.
  */
 import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
 import type { RetryOut } from "../../../protocol/runs.js";
-import type { RepairOptions, Settlement } from "../../../sdk/client/repairs.js";
+import type { Settlement, SettleOptions } from "../../../sdk/client/repairs.js";
 import { randomHex } from "../../../sdk/client/request.js";
 import { key } from "../arguments.js";
-import { UsageError } from "../errors.js";
+import { noteOf, UsageError } from "../errors.js";
 import { inputOf } from "../json.js";
 import { repeatable, requestIdOption } from "../repeatable.js";
-import { resetText, settleText } from "../runs/repair-text.js";
+import { forkText, resetText, settleText } from "../runs/repair-text.js";
 import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 
-type Flags = Pick<RepairOptions, "reason" | "dryRun" | "requestId">;
+type Flags = Pick<SettleOptions, "reason" | "dryRun" | "force" | "requestId">;
 type SettleFlags = Flags & { readonly value?: string; readonly error?: string };
 type ResetFlags = Flags & { readonly from?: string; readonly codeVersion?: string; readonly dropSignals?: true };
 
@@ -45,10 +45,7 @@ export function addReset(run: Command): void {
     .description("send a run back to a step. Nothing is compensated")
     .option("--from <step>", "the name or the OP of the first step that runs again, or start", key)
     .option("--code-version <version>", "continue with this version. A run that has not begun needs no --from", key)
-    .option(
-      "--drop-signals",
-      "discard the signals that the run has read since that step (default: it gets them again)",
-    );
+    .addOption(dropSignalsOption());
   addRepairOptions(command);
   command.action(
     act((shell, id, flags: ResetFlags) => {
@@ -62,7 +59,43 @@ export function addReset(run: Command): void {
   );
 }
 
+export function addFork(run: Command): void {
+  run
+    .command("fork <id>")
+    .description("start a copy of a run that keeps its results up to a step, and print the ID of the copy")
+    .option("--from <step>", "the name or the OP of the first step that runs again (default: the beginning)", key)
+    .option("--id <key>", "the key in the ID of the copy, which starts only once (default: a new key)", key)
+    .option("--code-version <version>", "the version of the workflow (default: that of the run)", key)
+    .addOption(forceOption())
+    .option("--dry-run", "start nothing, and print what would happen")
+    .action(
+      act(async ({ client, out, signal }, original, flags) => {
+        const { from, id = crypto.randomUUID(), codeVersion: version, force } = flags;
+        const options = { id, signal, ...(from && { from }), ...(version && { version }), ...(force && { force }) };
+        if (flags.dryRun) {
+          const plan = await client.previewFork(original, options);
+          return out.format === "table" ? out.write(forkText(plan, { id: original, from })) : out.done(plan, plan.ID);
+        }
+        const started = await repeatable(option("id", id), () => client.fork(original, options));
+        if (!started.created) out.warn(noteOf(`${started.id} exists already`));
+        await out.done(started, started.id);
+      }),
+    );
+}
+
+export function forceOption() {
+  return new Option("--force", "accept the risk that a refusal has named");
+}
+
+export function dropSignalsOption() {
+  return new Option(
+    "--drop-signals",
+    "discard the signals that the run has read in the part that it repeats (default: it gets them again)",
+  );
+}
+
 function addRepairOptions<Args extends unknown[], Options extends OptionValues>(command: Command<Args, Options>): void {
+  command.addOption(forceOption());
   command.option("--reason <text>", "a reason, which the timeline shows");
   command.option("--dry-run", "change nothing, and print what would happen");
   command.addOption(requestIdOption());
@@ -70,11 +103,11 @@ function addRepairOptions<Args extends unknown[], Options extends OptionValues>(
 
 async function repair(
   { out, signal }: Shell,
-  { reason, dryRun, requestId = randomHex(8) }: Flags,
+  { reason, dryRun, force, requestId = randomHex(8) }: Flags,
   textOf: (done: RetryOut) => string,
-  call: (options: RepairOptions) => Promise<RetryOut>,
+  call: (options: SettleOptions) => Promise<RetryOut>,
 ): Promise<void> {
-  const options = { signal, ...(reason && { reason }) };
+  const options = { signal, ...(reason && { reason }), ...(force && { force }) };
   const done = await (dryRun
     ? call({ ...options, dryRun })
     : repeatable(option("request-id", requestId), (onUnknown) => call({ ...options, requestId, onUnknown })));

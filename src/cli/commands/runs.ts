@@ -17,7 +17,7 @@ import { visible } from "../text.js";
 import { addChanges } from "./run-changes.js";
 import { addCheck } from "./run-check.js";
 import { addExport } from "./run-export.js";
-import { addReset, addSettle } from "./run-repairs.js";
+import { addFork, addReset, addSettle } from "./run-repairs.js";
 import { addAsk, addTell } from "./run-signals.js";
 import { addStream } from "./run-stream.js";
 import { addList, addShow } from "./run-views.js";
@@ -122,23 +122,6 @@ async function storedResult({ client, requester, signal }: Shell, id: string): P
   const options = { signal, mayRepeat: true };
   const text = await download(requester.transport, Output.$slct, options, ({ chunks }) => textOf(chunks));
   return visible(text.replace(/[\t\r\n]/g, ""));
-}
-
-function addFork(run: Command): void {
-  run
-    .command("fork <id>")
-    .description("start a copy of a run that keeps its results up to a step, and print the ID of the copy")
-    .option("--from <step>", "the name or the OP of the first step that runs again (default: the beginning)", key)
-    .option("--id <key>", "the key in the ID of the copy, which starts only once (default: a new key)", key)
-    .option("--code-version <version>", "the version of the workflow (default: that of the run)", key)
-    .action(
-      act(async ({ client, out, signal }, original, { from, id = crypto.randomUUID(), codeVersion: version }) => {
-        const options = { id, signal, ...(from && { from }), ...(version && { version }) };
-        const started = await repeatable(option("id", id), () => client.fork(original, options));
-        if (!started.created) out.warn(noteOf(`${started.id} exists already`));
-        await out.done(started, started.id);
-      }),
-    );
 }
 
 export function addVars(parent: Command): void {

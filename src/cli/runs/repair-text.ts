@@ -1,7 +1,7 @@
 /**
  * What a repair does or would do: what runs again, and with which idempotency keys.
  */
-import { countText } from "../../../protocol/phrase.js";
+import { effectSentences, owedSentences } from "../../../protocol/repair-text.js";
 import type { AgainOut, RetryOut } from "../../../protocol/runs.js";
 import { aligned, visible } from "../text.js";
 
@@ -10,12 +10,11 @@ type Line = string | false;
 const mayRunAgain = "These ended after the failure. They run again only if the failure caused them:";
 const isCut = "The list is cut: more runs again.";
 
-export function retryText({ ID, Again, MaybeAgain, Owed = [], Warnings = [], Complete }: RetryOut): string {
+export function retryText(done: RetryOut): string {
+  const { ID, Again, MaybeAgain, Owed = [], Warnings = [], Complete } = done;
   const rows = rowsOf([...Again, ...MaybeAgain]);
   const lines = [
-    ...Owed.map(
-      (id) => `A compensation of ${id} has failed. The retry only finishes it, and the run ends with its first error.`,
-    ),
+    ...owedSentences(done),
     Again.length > 0
       ? `A retry of ${ID} runs these again:`
       : Owed.length + Warnings.length === 0 &&
@@ -24,6 +23,7 @@ export function retryText({ ID, Again, MaybeAgain, Owed = [], Warnings = [], Com
     MaybeAgain.length > 0 && mayRunAgain,
     ...rows.slice(Again.length),
     !Complete && isCut,
+    ...effectSentences(done),
     ...Warnings,
   ];
   return textOf(lines);
@@ -41,24 +41,21 @@ export function resetText(done: RetryOut, to: { from: string | undefined; versio
   return textOf([`${done.ID} ${done.DryRun ? "would be" : "is"} reset to ${target}.`, ...effectLines(done)]);
 }
 
-function effectLines({
-  DryRun,
-  Again,
-  MaybeAgain,
-  Complete,
-  Cancelled = [],
-  Signals = 0,
-  Warnings = [],
-}: RetryOut): Line[] {
+export function forkText(plan: RetryOut, of: { id: string; from: string | undefined }): string {
+  return textOf([`${of.id} would be forked at ${of.from ?? "its start"}.`, ...effectLines(plan)]);
+}
+
+function effectLines(done: RetryOut): Line[] {
+  const { DryRun, Again, MaybeAgain, Complete, Warnings = [] } = done;
   const will = DryRun ? "would" : "will";
   return [
+    ...owedSentences(done),
     Again.length > 0 && `These ${will} run again:`,
     ...rowsOf(Again),
     MaybeAgain.length > 0 && mayRunAgain,
     ...rowsOf(MaybeAgain),
     !Complete && isCut,
-    Cancelled.length > 0 && `These children ${will} be cancelled: ${Cancelled.join(", ")}`,
-    Signals > 0 && `The run ${will} get ${countText(Signals, "signal")} again.`,
+    ...effectSentences(done),
     ...Warnings,
   ];
 }

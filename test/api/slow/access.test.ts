@@ -88,6 +88,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/settle": ["/run/NAME/settle", writers, { Step: "1", Value: 1, DryRun: true }],
   "POST /run/:id/resume": ["/run/NAME/resume", writers],
   "POST /run/:id/fork": ["/run/NAME/fork", writers],
+  "POST /run/:id/fork/preview": ["/run/NAME/fork/preview", writers],
   "GET /definition/:type": ["/definition/TYPE", readers],
   "PUT /definition/:type": ["/definition/TYPE", unlimited, { Version: 1 }],
   "DELETE /definition/:type": ["/definition/TYPE?version=2", unlimited],

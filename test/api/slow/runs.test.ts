@@ -149,7 +149,9 @@ describe("one run", () => {
 
   test("is forked", async () => {
     await fail(1);
-    const fork = () => change(`POST ${run("order/1")}/fork`, { ...examples.ForkBody, From: "charge" });
+    const body = { ...examples.ForkBody, From: "charge" };
+    expect(await change(`POST ${run("order/1")}/fork/preview`, body)).toMatchObject({ body: { DryRun: true } });
+    const fork = () => change(`POST ${run("order/1")}/fork`, body);
     expect(await fork()).toMatchObject({ status: 201, body: { ID: "shop:order/18", ForkOf: "shop:order/1" } });
     expect(await fork()).toMatchObject({ status: 200, body: { Status: "completed" } });
     expect([(await read("order/1")).Status, done]).toEqual(["failed", ["reserve", "charge"]]);
@@ -298,6 +300,9 @@ test("wrong requests get a clear error and change nothing", async () => {
     [`POST ${one}/tell`, { Inbox: "approve", Value: 1 }, 'bad_request: Use "Data"'],
     [`POST ${one}/fork`, { From: "nowhere" }, "bad_request: nowhere"],
     [`POST ${one}/fork`, { ID: "bank:order/1" }, "bad_id: begins with shop:order/"],
+    [`POST ${one}/fork`, { ID: "2", DryRun: true }, "bad_request: /run/{id}/fork/preview"],
+    [`POST ${one}/fork/preview`, { From: "nowhere" }, "bad_request: nowhere"],
+    ["POST /run/retry", { Type, Force: true }, "bad_request: Force the runs one by one"],
     [`POST ${failed}/retry`, { From: "nowhere" }, "bad_request: nowhere"],
     [`POST ${failed}/retry`, { From: "charge", Preview: true }, "bad_request: no field has this name"],
     [`POST ${failed}/retry?DryRun=true`, {}, "bad_request: takes no query"],

@@ -58,6 +58,9 @@ test.concurrent("the repairs that why suggests for a retrying step work, and sta
   await printed(shell((await suggested("pay/1", "settle")).replace("VALUE", "7 --reason 'by phone'")));
   expect(await client().result("pay/1")).toBe(7);
   expect(await outputOf("run reset pay/1 --from charge --dry-run")).toMatch(/new idempotency key\n[^]*compensat/);
+  expect(await outputOf("run fork pay/1 --id 2 --dry-run --force")).toMatch(/^pay\/1 would be forked at its start/);
+  await expect(client().getRun("pay/2")).rejects.toMatchObject({ code: "not_found" });
+  expect(await slct("run retry --type pay --force")).toMatchObject({ code: 64, out: "" });
   expect(await outputOf("run show pay/1")).toMatch(/^pay\/1 completed[^]*tried now[^]*settled charge: by phone/);
 });
 

@@ -157,7 +157,10 @@ test("every route of the running service is covered", async () => {
     ...["heartbeat", "complete", "fail", "release"].map((action) => `POST /run/{id}/${action}`),
   ];
   // It does these itself with runs/, because it has the codecs.
-  const own = ["PUT /run/{id}", ...["tell", "cancel", "retry", "fork"].map((action) => `POST /run/{id}/${action}`)];
+  const own = [
+    "PUT /run/{id}",
+    ...["tell", "cancel", "retry", "fork", "fork/preview"].map((action) => `POST /run/{id}/${action}`),
+  ];
   expect(served.filter((route) => !(route in routes)).sort()).toEqual(
     [
       ...own,
