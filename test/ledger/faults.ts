@@ -1,0 +1,160 @@
+/**
+ * A small case for each fault that the ledger has found, with the rule that the case broke while the fault existed.
+ *
+ * A case stays here when its fault is mended. It must then keep all rules.
+ */
+import type { Action, Block, Case, Program, Statement, StatementOf } from "../../tools/ledger/case.js";
+import type { RuleName } from "../../tools/ledger/judge.js";
+
+export interface Fault extends Omit<Case, "seed"> {
+  readonly broke: RuleName;
+}
+
+const charge = (fields: Partial<StatementOf<"charge">> = {}): Statement => ({ kind: "charge", ...fields });
+const refundable = () => charge({ undo: {} });
+const declined = (onlyItem?: number) => charge({ fails: "declines", onlyItem });
+const sleep = (time: string): Statement => ({ kind: "sleep", time });
+const signal = (): Statement => ({ kind: "signal", time: "20m" });
+const approval = (): Statement => ({ kind: "approval", time: "5m" });
+const map = (items: number, ...body: Block): Statement => ({ kind: "map", items, body });
+const main = (...body: Block): Program => ({ main: { body } });
+
+const start: Action = { do: "start", thenWait: "10s" };
+const tell: Action = { do: "tell", thenWait: "1s" };
+const owing = () => main(charge({ undo: { fails: "declines" } }), declined());
+
+export const faults: Readonly<Record<string, Fault>> = {
+  "a retry repeats the finished step of a cancelled child": {
+    broke: "step-repeated",
+    program: {
+      ...main(map(2, { kind: "call" })),
+      child: { body: [charge({ once: true }), sleep("1m"), declined(0), sleep("10m")] },
+    },
+    story: [start],
+  },
+  "a retry sends an object a message that it has handled": {
+    broke: "message-twice",
+    program: main({ kind: "scope", timeout: "30s", body: [{ kind: "message", key: "x", sleep: "1m" }] }),
+    story: [start],
+  },
+  "a termination and a reset lose the signal that has met a bug": {
+    broke: "signal-lost",
+    program: main(charge(), signal(), { kind: "bug" }),
+    story: [start, tell, { do: "terminate" }, { do: "deploy" }, { do: "reset", from: 1 }],
+  },
+  "a reset overtakes the refund of the child that it cancels": {
+    broke: "refund-overtaken",
+    program: { ...main({ kind: "call" }), child: { body: [charge({ undo: { sleep: "1m" } }), sleep("10m")] } },
+    story: [start, { do: "reset" }],
+  },
+  "after the retention of a child, a retry charges with its refunded key": {
+    broke: "charge-undone",
+    program: { ...main({ kind: "spawn", body: [sleep("8 days")] }), child: { body: [refundable(), declined()] } },
+    story: [start, { do: "retention", days: 9 }],
+  },
+  "a cancelled fork refunds its original": {
+    broke: "refund-foreign",
+    program: main(refundable(), charge(), sleep("1m")),
+    story: [{ do: "start", thenWait: "4m" }, { do: "fork", from: 2, thenWait: "1s" }, { do: "cancel" }],
+  },
+  "a retry after a refund drops the signals that the run has read": {
+    broke: "signal-lost",
+    program: main(refundable(), signal(), declined()),
+    story: [start, tell],
+  },
+  "the retention deletes a run that owes": {
+    broke: "debt-forgotten",
+    program: owing(),
+    story: [start, { do: "retention", days: 9 }],
+  },
+  "a restart deletes a run that owes": {
+    broke: "debt-forgotten",
+    program: owing(),
+    story: [start, { do: "restart" }],
+  },
+  "a fork repeats a charge whose refund is owed": {
+    broke: "debt-repeated",
+    program: owing(),
+    story: [start, { do: "fork" }],
+  },
+  "the same retry first refunds, and then charges": {
+    broke: "retry-flips",
+    program: owing(),
+    story: [start],
+  },
+  "after a retry, the items of a map wait for each other's places": {
+    broke: "run-hangs",
+    program: {
+      ...main(map(4, charge(), { kind: "take", isCareless: true, body: [declined(1), charge()] })),
+      places: 2,
+    },
+    story: [start],
+  },
+  "a fork draws the UUID of its original": {
+    broke: "uuid-shared",
+    program: main(charge(), { kind: "uuid" }),
+    story: [start, { do: "fork", from: 2 }],
+  },
+  "a reset keeps the approval of an earlier quote": {
+    broke: "approval-stale",
+    program: main(approval()),
+    story: [start, { do: "approve", thenWait: "1s" }, { do: "reset", from: 1 }],
+  },
+  "an item of a map keeps its place after its end": {
+    broke: "run-hangs",
+    program: main(map(2, { kind: "try", body: [{ kind: "take", isCareless: true, body: [declined(0)] }] })),
+    story: [start],
+  },
+  "a run that asks waits for ever after the other run is restarted": {
+    broke: "run-hangs",
+    program: main({ kind: "ask" }),
+    story: [start, { do: "outage", actions: 1, thenWait: "4m" }, { do: "restart desk" }],
+  },
+  "the retry of a terminated run that owes hangs": {
+    broke: "run-hangs",
+    program: main(charge({ undo: { sleep: "10m" } }), charge({ undo: { fails: "declines" } }), declined()),
+    story: [start, { do: "terminate" }],
+  },
+  "a cancellation pauses a limited run whose worker has died in its first step": {
+    broke: "run-stays-broken",
+    program: { main: { concurrency: 1, body: [refundable()] } },
+    story: [{ do: "crash" }, start, { do: "cancel" }],
+  },
+  "a reset behind a refund makes the refund again": {
+    broke: "refund-twice",
+    program: main(refundable(), declined()),
+    story: [start, { do: "reset", from: 2 }],
+  },
+  "a retry from a step completes with a refunded charge": {
+    broke: "charge-undone",
+    program: main(refundable(), declined()),
+    story: [start, { do: "retry", from: 2, isFixed: true }],
+  },
+  "a retry from a step keeps an approval that came after its deadline": {
+    broke: "approval-stale",
+    program: main(approval(), declined()),
+    story: [{ do: "start", thenWait: "25m" }, { do: "approve" }, { do: "retry", from: 1, isFixed: true }],
+  },
+  "a reset loses the signal of a finished iteration": {
+    broke: "signal-lost",
+    program: main({ kind: "loop", body: [signal()] }),
+    story: [start, tell, { do: "reset" }],
+  },
+  "the dry run of a reset leaves out the finished iteration of an open loop": {
+    broke: "charged-twice",
+    program: main({ kind: "loop", body: [charge(), sleep("1m")] }),
+    story: [{ do: "start", thenWait: "90s" }, { do: "reset" }],
+  },
+  "the dry run of a retry leaves out a step that the failure of another item has stopped": {
+    broke: "charged-twice",
+    program: main(
+      refundable(),
+      map(2, {
+        kind: "go",
+        body: [sleep("10m")],
+        other: [sleep("1m"), charge({ once: true, fails: "loses its answer" })],
+      }),
+    ),
+    story: [start],
+  },
+};

@@ -1,0 +1,25 @@
+/**
+ * Plays fixed seeds of the ledger (tools/ledger/README.md), and the cases of the faults that it has found.
+ */
+import { expect, test } from "vitest";
+import { drawCase } from "../../../tools/ledger/draw.js";
+import { explain, trialOf } from "../../../tools/ledger/ledger.js";
+import { reportOf } from "../../../tools/ledger/report.js";
+import { releases } from "../../sdk/releases.js";
+import { seedsFrom } from "../../seeds.js";
+import { faults } from "../faults.js";
+
+/** To shrink a case, the test plays about a hundred smaller ones. */
+const timeout = 600_000;
+
+test.for(seedsFrom(1, 300))("seed %i keeps all rules", { timeout }, async (seed) => {
+  const played = drawCase(seed);
+  const [rule] = (await trialOf(played, releases)).verdict.keys();
+  if (rule !== undefined) expect.fail(await explain(played, rule, releases));
+});
+
+test.for(Object.entries(faults))("it no longer happens that %s", async ([, { program, story }]) => {
+  const played = { seed: 1, program, story };
+  const { history, verdict } = await trialOf(played, releases);
+  expect([...verdict.keys()], reportOf(played, history, verdict)).toEqual([]);
+});

@@ -1,0 +1,198 @@
+/**
+ * A case of the ledger as plain data: a program, and the story of what happens to its runs.
+ *
+ * Each statement, action and optional field makes sense without the others, so a case can be shrunk by dropping them.
+ */
+import type { Duration } from "../../sdk/client.js";
+
+export interface Case {
+  /** It decides the random choices of the cluster. */
+  readonly seed: number;
+  readonly program: Program;
+  readonly story: readonly Action[];
+}
+
+/** Each workflow calls only the next one. */
+export const workflowNames = ["main", "child", "grandchild"] as const;
+export type WorkflowName = (typeof workflowNames)[number];
+
+export interface Program {
+  readonly main: Definition;
+  readonly child?: Definition | undefined;
+  readonly grandchild?: Definition | undefined;
+  /** The value of the limit that each `take` uses. Default 1. */
+  readonly places?: number | undefined;
+  readonly activityLimit?: number | undefined;
+  /** Runs of version 1 move to version 2. Otherwise a worker of version 2 has both. */
+  readonly migrates?: boolean | undefined;
+  readonly hasCodec?: boolean | undefined;
+  readonly alwaysReplays?: boolean | undefined;
+  /** The release of a second worker. The first one is always today's. */
+  readonly secondWorker?: ReleaseName | undefined;
+}
+
+export type ReleaseName = "today" | "0.4.0";
+
+export interface Definition {
+  readonly body: Block;
+  readonly concurrency?: number | undefined;
+  /** So many runs may begin in {@link ratePeriodMs}. */
+  readonly rate?: number | undefined;
+  /** Each tenant has its own concurrency and rate. */
+  readonly isKeyed?: boolean | undefined;
+  readonly timeout?: Duration | undefined;
+}
+
+export const ratePeriodMs = 120_000;
+
+/** How a call of the bank fails while the bank is broken. Only a call that loses its answer has an effect. */
+export type Flaw = "declines" | "is down" | "loses its answer";
+
+export interface Effect {
+  readonly fails?: Flaw | undefined;
+  /** In a map, and in the children that its items call, only this item fails. */
+  readonly onlyItem?: number | undefined;
+  /** The bank applies the call at once, and answers after this time. */
+  readonly seconds?: number | undefined;
+}
+
+/** A refund that `p.defer` registers. */
+export interface Undo {
+  /** It is registered before its charge, so it also refunds a charge whose answer was lost. */
+  readonly isEarly?: boolean | undefined;
+  readonly fails?: Flaw | undefined;
+  readonly sleep?: Duration | undefined;
+}
+
+export interface Wait {
+  /** After this time, the code continues without the value. */
+  readonly time: Duration;
+  /** Its timer is a `p.deadline`, and not a `p.after`. */
+  readonly isDeadline?: boolean | undefined;
+}
+
+/** A `fixed` ID is the same in a run and its forks, and a `drawn` one is a `p.uuid()`. */
+export type ChildId = "fixed" | "drawn";
+
+export type Block = readonly Statement[];
+
+export type Statement =
+  | (Effect & { readonly kind: "charge"; readonly once?: boolean | undefined; readonly undo?: Undo | undefined })
+  | (Effect & { readonly kind: "activity" })
+  | (Effect & { readonly kind: "message"; readonly key: string; readonly sleep?: Duration | undefined })
+  | { readonly kind: "call"; readonly id?: ChildId | undefined }
+  | { readonly kind: "sleep"; readonly time: Duration }
+  | (Wait & { readonly kind: "signal" })
+  | (Wait & { readonly kind: "request" })
+  /** It charges for a quote, mails a promise, and waits until somebody resolves that with the quote. */
+  | (Wait & { readonly kind: "approval" })
+  /** It sends a request to the run of the workflow `desk`. */
+  | { readonly kind: "ask" }
+  /** It charges, and then draws a UUID. */
+  | { readonly kind: "uuid" }
+  /** It throws a TypeError until the correction is deployed. */
+  | { readonly kind: "bug" }
+  /** It starts a child, executes `body`, and then awaits the child unless that is detached. */
+  | {
+      readonly kind: "spawn";
+      readonly body: Block;
+      readonly id?: ChildId | undefined;
+      readonly isDetached?: boolean | undefined;
+    }
+  | {
+      readonly kind: "scope";
+      readonly body: Block;
+      readonly timeout?: Duration | undefined;
+      readonly isShielded?: boolean | undefined;
+    }
+  | {
+      readonly kind: "map";
+      readonly body: Block;
+      readonly items: number;
+      readonly concurrency?: number | undefined;
+      readonly isStaggered?: boolean | undefined;
+    }
+  | { readonly kind: "go"; readonly body: Block; readonly other: Block }
+  /** A `Promise.all` of statements that are one operation each. */
+  | { readonly kind: "all"; readonly body: Block }
+  /** Careless code does not free its place in a `finally`. */
+  | { readonly kind: "take"; readonly body: Block; readonly isCareless?: boolean | undefined }
+  /** It has two iterations. */
+  | { readonly kind: "loop"; readonly body: Block }
+  | { readonly kind: "try"; readonly body: Block }
+  /** Version 2 has replaced `other` by `body`, and marks that with `p.since`. */
+  | { readonly kind: "since"; readonly body: Block; readonly other: Block };
+
+export type StatementOf<Kind extends Statement["kind"]> = Extract<Statement, { readonly kind: Kind }>;
+
+export const verbs = ["cancel", "terminate", "retry", "reset", "fork", "settle", "restart", "resume"] as const;
+export type Verb = (typeof verbs)[number];
+
+/** What an operator does. Its numbers count among the runs and steps that fit at that moment, and wrap around. */
+export interface Repair {
+  readonly do: Exclude<Verb, "resume">;
+  readonly run?: number | undefined;
+  /** It concerns a child, an activity or a message, and not a run of `main`. */
+  readonly ofChild?: boolean | undefined;
+  /** The step, from 1. Default: the failure for a retry, and the start for a reset or a fork. */
+  readonly from?: number | undefined;
+  /** The bank is fixed first. */
+  readonly isFixed?: boolean | undefined;
+  /** If a refusal offers `force`, the operator gives it. */
+  readonly insists?: boolean | undefined;
+  readonly losesAnswer?: boolean | undefined;
+  readonly dropSignals?: boolean | undefined;
+  /** A retry tries the steps in backoff at once. */
+  readonly now?: boolean | undefined;
+  /** A reset moves the run to the newest version. */
+  readonly toNewest?: boolean | undefined;
+  /** A settlement gives the step an error. */
+  readonly withError?: boolean | undefined;
+}
+
+export type Overlap = "skip" | "queue" | "cancel" | "allow";
+
+export type Deed =
+  | Repair
+  | { readonly do: "start"; readonly count?: number | undefined }
+  /** A schedule starts `main` three times, with two minutes in between. */
+  | { readonly do: "schedule"; readonly overlap: Overlap }
+  | { readonly do: "tell"; readonly run?: number | undefined; readonly count?: number | undefined }
+  | { readonly do: "ask"; readonly run?: number | undefined }
+  | { readonly do: "approve" }
+  | { readonly do: "restart desk" }
+  /** Time passes until the bank gets its next refund, for at most an hour. */
+  | { readonly do: "await refund" }
+  /** The bank is fixed, or breaks again. */
+  | { readonly do: "toggle bank" }
+  /** A worker dies at one of the next writes, or loses its answer. `skips` writes succeed first. */
+  | { readonly do: "crash"; readonly skips?: number | undefined; readonly isStored?: boolean | undefined }
+  | { readonly do: "lose"; readonly skips?: number | undefined }
+  /** No worker runs during this action and so many further ones. */
+  | { readonly do: "outage"; readonly actions?: number | undefined }
+  | { readonly do: "deploy"; readonly keepsOldWorkers?: boolean | undefined }
+  | { readonly do: "retention"; readonly days: number };
+
+export type Action = Deed & { readonly thenWait?: Duration | undefined };
+
+/** All statements of a block, each before those inside it. */
+export function statementsIn(block: Block): Statement[] {
+  return block.flatMap((statement) => [
+    statement,
+    ...("body" in statement ? statementsIn(statement.body) : []),
+    ...("other" in statement ? statementsIn(statement.other) : []),
+  ]);
+}
+
+/** Whether one of these workflows has a statement of this kind. */
+export function uses(
+  program: Program,
+  kind: Statement["kind"],
+  names: readonly WorkflowName[] = workflowNames,
+): boolean {
+  return names.some((name) => statementsIn(program[name]?.body ?? []).some((statement) => statement.kind === kind));
+}
+
+export function isWorkflowName(type: string): type is WorkflowName {
+  return workflowNames.some((name) => name === type);
+}

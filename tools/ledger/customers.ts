@@ -1,0 +1,86 @@
+/**
+ * What the users of the program do: they start runs, and send them signals, requests and approvals.
+ */
+import { deskOf } from "./application.js";
+import { isWorkflowName, uses, type Overlap } from "./case.js";
+import { isOpen, lastOfEach, type Run } from "./history.js";
+import { nth, type Stage } from "./stage.js";
+
+/** The key and the tenant of each run that a story can start. */
+const orders = [
+  { key: "a", tenant: "x" },
+  { key: "b", tenant: "x" },
+  { key: "c", tenant: "y" },
+  { key: "d", tenant: "y" },
+  { key: "e", tenant: "x" },
+];
+const minuteMs = 60_000;
+const scheduledMinutes = [2, 4, 6];
+
+export async function start(stage: Stage, count: number): Promise<void> {
+  const { client, cluster, history } = stage;
+  const started = history.all("started").length;
+  for (const { key, tenant } of orders.slice(started, started + count)) {
+    history.add({ is: "started", id: `main/${key}` });
+    await client.start(stage.main, { origin: key, tenant }, { id: key });
+    await cluster.advance(10);
+  }
+}
+
+/** A story has at most one schedule. Its expression names a day, so it is silent while the retention passes. */
+export async function schedule(stage: Stage, overlap: Overlap): Promise<void> {
+  const { client, cluster, history, fleet, sdk } = stage;
+  if (fleet.isDown || history.all("scheduled").length > 0) return;
+  // All three times must be in one hour.
+  if (new Date(cluster.time.now()).getUTCMinutes() >= 50) await cluster.advance("10m");
+  const thisMinuteMs = Math.ceil(cluster.time.now() / minuteMs) * minuteMs;
+  const now = new Date(thisMinuteMs);
+  const times = scheduledMinutes.map((minutes) => new Date(thisMinuteMs + minutes * minuteMs));
+  const minutes = times.map((time) => time.getUTCMinutes()).join(",");
+  const cron = `${minutes} ${now.getUTCHours()} ${now.getUTCDate()} ${now.getUTCMonth() + 1} *`;
+  const options = { cron, overlap, missed: overlap === "allow" ? "all" : "one" } as const;
+  const { error } = await stage.outcomeOf(sdk.schedules(client).set("tick", stage.main, { tenant: "x" }, options));
+  const ids = error ? [] : times.map((time) => `main/tick-${time.toISOString()}`);
+  history.add({ is: "scheduled", overlap, ids });
+}
+
+export async function tell(stage: Stage, number: number | undefined, count: number): Promise<void> {
+  const run = await listener(stage, "signal", number);
+  if (run === undefined) return;
+  for (let sent = 0; sent < count; sent++) {
+    const value = `signal ${stage.nextNumber()}`;
+    const { error } = await stage.outcomeOf(stage.client.run(run.ID).tell("note", value));
+    if (error === undefined) stage.history.add({ is: "told", run, value });
+  }
+}
+
+/** The story continues while the caller waits for the answer. */
+export async function ask(stage: Stage, number: number | undefined): Promise<void> {
+  const run = await listener(stage, "request", number);
+  if (run === undefined) return;
+  const value = `question ${stage.nextNumber()}`;
+  const record = (answer: unknown) => stage.history.add({ is: "asked", run, value, answer: answer as string | Error });
+  stage.history.note(`${run.ID} is asked "${value}"`);
+  stage.client.run(run.ID).ask("question", value, { wait: "30s" }).then(record, record);
+}
+
+/** Resolves each promise that was mailed, with the last quote that came with it. */
+export async function approve(stage: Stage): Promise<void> {
+  const mails = stage.history.all("call").flatMap(({ path, mail }) => (mail ? [{ ...mail, path }] : []));
+  for (const { promise, quote, path } of lastOfEach(mails, (mail) => mail.promise)) {
+    const { error } = await stage.outcomeOf(stage.client.resolve(promise, quote));
+    if (error === undefined) stage.history.add({ is: "approved", path, quote });
+  }
+}
+
+/** It has no effect while the run of the desk is open. */
+export async function startDesk({ client, sdk, played, history }: Stage): Promise<void> {
+  if (!uses(played.program, "ask")) return;
+  const { created } = await client.start(deskOf(sdk), null, { id: "1", ifEnded: "restart" });
+  if (created) history.note("a new run of the desk starts");
+}
+
+async function listener(stage: Stage, kind: "signal" | "request", number?: number): Promise<Run | undefined> {
+  const listens = ({ Type }: Run) => isWorkflowName(Type) && uses(stage.played.program, kind, [Type]);
+  return nth((await stage.look()).filter(isOpen).filter(listens), number);
+}

@@ -1,0 +1,169 @@
+/**
+ * Draws the program of a seed.
+ */
+import {
+  statementsIn,
+  type Block,
+  type Definition,
+  type Effect,
+  type Program,
+  type Statement,
+  type Undo,
+} from "./case.js";
+import type { Dice } from "./dice.js";
+import type { Theme } from "./themes.js";
+
+type Kind = Statement["kind"];
+
+/** What one program has picked from its theme. */
+interface Style {
+  readonly dice: Dice;
+  readonly theme: Theme;
+  readonly leaves: readonly Kind[];
+  readonly undoChance: number;
+  readonly slowChance: number;
+  readonly bugChance: number;
+}
+
+export function drawProgram(dice: Dice, theme: Theme): Program {
+  const style: Style = {
+    dice,
+    theme,
+    leaves: [dice.pick(theme.leaves), dice.pick(theme.leaves)],
+    undoChance: dice.pick(theme.undoChances),
+    slowChance: dice.pick([0, 0, 0.4]),
+    bugChance: dice.maybe(theme.bugChance ?? 0, 0.6) ?? 0,
+  };
+  const main = drawDefinition(style, drawBlock(style, dice.pick(theme.nestings)));
+  const child = startsChild(main) ? drawDefinition(style, dice.maybe(0.45, drawBlock(style, [])) ?? []) : undefined;
+  return {
+    main,
+    child,
+    grandchild: child && startsChild(child) ? drawDefinition(style, []) : undefined,
+    places: dice.maybe(0.5, 2),
+    activityLimit: dice.maybe(0.3, 1),
+    migrates: dice.flag(0.6),
+    hasCodec: dice.flag(0.2),
+    alwaysReplays: dice.flag(0.15),
+    secondWorker: dice.maybe(0.3, dice.pick(["today", "0.4.0", "0.4.0"])),
+  };
+}
+
+function startsChild({ body }: Definition): boolean {
+  return statementsIn(body).some(({ kind }) => kind === "call" || kind === "spawn");
+}
+
+/** Most workflows charge before their middle part, and many fail after it. The sleeps leave time for the operator. */
+function drawDefinition(style: Style, middle: Block): Definition {
+  const { dice, theme } = style;
+  const first = { ...drawCharge(style), fails: undefined, onlyItem: undefined };
+  const last: Statement = { kind: "charge", fails: "declines", onlyItem: dice.pick([0, 0, 1]) };
+  const pause = (chance: number) => dice.some(chance, drawSleep(dice));
+  const limitChance = theme.limitChance ?? 0.1;
+  return {
+    body: [...dice.some(0.85, first), ...middle, ...pause(0.5), ...dice.some(0.6, last), ...pause(0.6)],
+    concurrency: dice.maybe(limitChance, dice.pick([1, 1, 2])),
+    rate: dice.maybe(limitChance / 2, dice.pick([1, 2])),
+    isKeyed: dice.flag(limitChance / 2),
+    timeout: theme.outwaitsRetention ? undefined : dice.maybe(0.1, dice.pick(["3m", "15m"])),
+  };
+}
+
+/** @param nesting the blocks that its statements should be, from the outside to the inside */
+function drawBlock(style: Style, nesting: readonly Kind[]): Block {
+  const { dice, leaves, bugChance } = style;
+  const [outer, ...inner] = nesting;
+  if (outer !== undefined) {
+    const after = dice.some(0.25, dice.pick(leaves)).map((kind) => drawStatement(style, kind, []));
+    const first = dice.some<Statement>(outer === "take" ? 0.5 : 0, { kind: "charge" });
+    return [...first, drawStatement(style, outer, inner), ...after];
+  }
+  return Array.from({ length: dice.pick([1, 1, 2]) }).flatMap(() => [
+    ...dice.some(0.2, drawSleep(dice)),
+    drawStatement(style, dice.maybe(0.15, "charge") ?? dice.pick(leaves), []),
+    ...dice.some<Statement>(bugChance, { kind: "bug" }),
+  ]);
+}
+
+function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Statement {
+  const { dice, theme } = style;
+  const block = () => drawBlock(style, nesting);
+  const id = () => dice.maybe(0.3, dice.pick(["fixed", "fixed", "drawn"]));
+  switch (kind) {
+    case "charge":
+      return drawCharge(style);
+    case "activity":
+      return { kind, ...drawEffect(style, 0.4) };
+    case "message": {
+      // A handler that has had its effect and then fails could not be sent its message again.
+      const fails = dice.maybe(0.5, dice.pick(["declines", "declines", "is down"]));
+      const sleep = dice.maybe(0.85, drawTime(dice));
+      return { kind, ...drawEffect(style, 1), fails, key: dice.pick(["x", "y"]), sleep };
+    }
+    case "call":
+      return { kind, id: id() };
+    case "sleep":
+      return drawSleep(dice);
+    case "signal":
+    case "request":
+    case "approval":
+      return { kind, time: dice.pick(["5m", "20m"]), isDeadline: dice.flag(0.3) };
+    case "ask":
+    case "uuid":
+    case "bug":
+      return { kind };
+    case "spawn":
+      if (theme.outwaitsRetention) return { kind, id: id(), body: [{ kind: "sleep", time: "8 days" }] };
+      return { kind, id: id(), isDetached: dice.flag(0.3), body: block() };
+    case "scope":
+      return { kind, timeout: dice.maybe(0.7, dice.pick(["30s", "5m"])), isShielded: dice.flag(0.2), body: block() };
+    case "map": {
+      const items = nesting.includes("take") ? 4 : dice.pick([2, 2, 3]);
+      const concurrency = dice.maybe(0.25, dice.pick([1, 2]));
+      return { kind, items, concurrency, isStaggered: dice.flag(0.5), body: block() };
+    }
+    case "go":
+    case "since":
+      return { kind, body: block(), other: block() };
+    case "all": {
+      const operation = () => drawStatement(style, dice.pick(["charge", "activity", "message", "call", "call"]), []);
+      return { kind, body: [operation(), operation()] };
+    }
+    case "take": {
+      const last = drawStatement(style, dice.pick(["charge", "activity"]), []);
+      return { kind, isCareless: dice.flag(0.6), body: [drawCharge(style), ...block(), last] };
+    }
+    case "loop":
+    case "try":
+      return { kind, body: block() };
+  }
+}
+
+function drawCharge(style: Style): Statement & { readonly kind: "charge" } {
+  const { dice, undoChance } = style;
+  return {
+    kind: "charge",
+    ...drawEffect(style, 0.3),
+    once: dice.flag(0.5),
+    undo: dice.maybe(undoChance, drawUndo(dice)),
+  };
+}
+
+function drawEffect({ dice, slowChance }: Style, failChance: number): Effect {
+  const fails = dice.maybe(failChance, dice.pick(["declines", "declines", "is down", "loses its answer"]));
+  const onlyItem = fails && dice.pick([0, 1, undefined]);
+  return { fails, onlyItem, seconds: dice.maybe(slowChance, dice.pick([5, 20, 45])) };
+}
+
+function drawUndo(dice: Dice): Undo {
+  const fails = dice.maybe(0.3, dice.pick(["declines", "declines", "is down"]));
+  return { isEarly: dice.flag(0.3), fails, sleep: dice.maybe(0.4, dice.pick(["1m", "10m"])) };
+}
+
+function drawSleep(dice: Dice): Statement {
+  return { kind: "sleep", time: drawTime(dice) };
+}
+
+function drawTime(dice: Dice): string {
+  return dice.pick(["1s", "1m", "1m", "10m", "10m"]);
+}

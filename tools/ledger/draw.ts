@@ -1,0 +1,123 @@
+/**
+ * Draws the case of a seed: a theme, a program, and a story that fits both.
+ */
+import { streamSeed } from "../random.js";
+import { uses, type Action, type Case, type Deed, type Program, type Repair } from "./case.js";
+import { Dice } from "./dice.js";
+import { drawProgram } from "./draw-program.js";
+import { themes, type Scene, type Theme } from "./themes.js";
+
+/** Each story continues with up to two of these. */
+const laterScenes: readonly Scene[] = [
+  ["retry"],
+  ["retry"],
+  ["retry", "retry"],
+  ["reset"],
+  ["reset"],
+  ["fork"],
+  ["fork", "cancel"],
+  ["settle"],
+  ["restart"],
+  ["cancel", "reset"],
+  ["cancel", "terminate"],
+  ["terminate", "reset"],
+  ["terminate", "fork"],
+  ["retention"],
+  ["retention", "retry"],
+  ["crash"],
+  ["crash", "reset"],
+  ["lose"],
+  ["outage", "reset"],
+  ["deploy"],
+  ["toggle bank"],
+  ["start"],
+];
+
+export function drawCase(seed: number): Case {
+  const dice = new Dice(streamSeed(seed, "ledger"));
+  const theme = dice.pick(themes);
+  const program = drawProgram(dice, theme);
+  // The round trip drops the fields that are undefined.
+  return JSON.parse(JSON.stringify({ seed, program, story: drawStory(dice, theme, program) })) as Case;
+}
+
+function drawStory(dice: Dice, theme: Theme, program: Program): Action[] {
+  const inputs: Scene = [
+    ...(uses(program, "signal") ? (["tell"] as const) : []),
+    ...(uses(program, "approval") ? (["approve"] as const) : []),
+    ...(uses(program, "request") ? (["ask"] as const) : []),
+  ];
+  const someInputs = (chance: number) => inputs.flatMap((input) => dice.some(chance, input));
+  const later = Array.from({ length: dice.below(3) }).flatMap(() => [...someInputs(0.4), ...dice.pick(laterScenes)]);
+  const kinds: Scene = [
+    ...dice.some(0.15, "crash"),
+    "start",
+    ...someInputs(0.85),
+    ...dice.pick(theme.scenes),
+    ...later,
+  ];
+  return kinds.map((kind, at) => ({ ...drawDeed(dice, kind, program), thenWait: drawWait(dice, kind, kinds[at + 1]) }));
+}
+
+/** Some actions are only of use within a short time after the one before. */
+function drawWait(dice: Dice, kind: Action["do"], next: Action["do"] | undefined): string | undefined {
+  if (next === "restart desk") return "4m";
+  if (kind === "await refund" || kind === "crash") return dice.maybe(0.7, "1s");
+  return dice.maybe(0.9, dice.pick(["1s", "1s", "10s", "10s", "40s", "90s", "4m", "25m"]));
+}
+
+function drawDeed(dice: Dice, kind: Action["do"], program: Program): Deed {
+  switch (kind) {
+    case "start": {
+      const { concurrency, rate } = program.main;
+      return { do: kind, count: (concurrency ?? rate) === undefined ? dice.maybe(0.1, 2) : dice.pick([1, 2, 3]) };
+    }
+    case "schedule":
+      return { do: kind, overlap: dice.pick(["skip", "skip", "queue", "cancel", "allow"]) };
+    case "tell":
+      return { do: kind, run: dice.below(4), count: dice.pick([1, 2]) };
+    case "ask":
+      return { do: kind, run: dice.below(4) };
+    case "crash":
+      return { do: kind, skips: dice.pick([0, 0, 1, 2, 3]), isStored: dice.flag(0.5) };
+    case "lose":
+      return { do: kind, skips: dice.below(4) };
+    case "outage":
+      return { do: kind, actions: dice.pick([0, 1, 1, 2]) };
+    case "deploy":
+      return { do: kind, keepsOldWorkers: dice.flag(0.5) };
+    case "retention":
+      return { do: kind, days: dice.pick([4, 9, 9, 9]) };
+    case "approve":
+    case "restart desk":
+    case "await refund":
+    case "toggle bank":
+      return { do: kind };
+    case "cancel":
+    case "terminate":
+    case "retry":
+    case "reset":
+    case "fork":
+    case "settle":
+    case "restart":
+      return drawRepair(dice, kind, program);
+  }
+}
+
+function drawRepair(dice: Dice, verb: Repair["do"], program: Program): Repair {
+  const goesBack = verb === "retry" || verb === "reset" || verb === "fork";
+  const mayHitChild = program.child !== undefined && verb !== "fork" && verb !== "restart";
+  return {
+    do: verb,
+    run: dice.below(4),
+    ofChild: dice.flag(mayHitChild ? 0.2 : 0),
+    from: goesBack ? dice.maybe(verb === "retry" ? 0.25 : 0.8, 1 + dice.below(6)) : undefined,
+    isFixed: dice.flag(goesBack ? 0.5 : 0),
+    insists: dice.flag(goesBack || verb === "settle" ? 0.3 : 0),
+    losesAnswer: dice.flag(0.1),
+    dropSignals: dice.flag(verb === "retry" || verb === "reset" ? 0.15 : 0),
+    now: dice.flag(verb === "retry" ? 0.1 : 0),
+    toNewest: dice.flag(verb === "reset" ? 0.3 : 0),
+    withError: dice.flag(verb === "settle" ? 0.2 : 0),
+  };
+}

@@ -1,0 +1,124 @@
+/**
+ * The workers of a case: their deployments, their outages, and the faults that hit their writes.
+ */
+import { definitionsOf, deskOf, type Sdk } from "./application.js";
+import { uses, type ReleaseName } from "./case.js";
+import { LedgerWorker, type Fault, type Surroundings } from "./worker.js";
+
+export type Releases = Readonly<Record<ReleaseName, Sdk>>;
+
+interface Trap {
+  readonly fault: Fault;
+  skips: number;
+}
+
+/** A case needs a few hundred requests. So many mean that the workers never come to rest. */
+const requestsMax = 20_000;
+
+export class Fleet {
+  /** The newest version of the code that is deployed. */
+  version = 1;
+  readonly #releases: Releases;
+  readonly #around: Surroundings;
+  #workers: LedgerWorker[] = [];
+  #desk: LedgerWorker | undefined;
+  #traps: Trap[] = [];
+  #secondRelease: ReleaseName | undefined;
+  #hired = 0;
+  #requests = 0;
+
+  constructor(releases: Releases, around: Surroundings) {
+    this.#releases = releases;
+    this.#around = around;
+    this.#secondRelease = around.played.program.secondWorker;
+  }
+
+  get isDown(): boolean {
+    return this.#workers.length === 0;
+  }
+
+  /** Starts the workers of the newest version. */
+  start(): void {
+    if (this.#secondRelease !== undefined) this.#hire(this.#secondRelease, this.version);
+    this.#hire("today", this.version);
+    if (this.#desk === undefined && uses(this.#around.played.program, "ask")) this.#openDesk();
+  }
+
+  killAll(): void {
+    for (const worker of this.#workers) worker.kill();
+    this.#workers = [];
+  }
+
+  /** During an outage, the new version comes with the next workers. */
+  deploy(keepsOldWorkers: boolean): void {
+    this.version = 2;
+    if (this.isDown) return;
+    if (!keepsOldWorkers) this.killAll();
+    this.start();
+  }
+
+  /** The fault hits a write of any worker, after the faults that were armed before it. */
+  arm(fault: Fault, skips: number): void {
+    this.#traps.push({ fault, skips });
+  }
+
+  /** Ends the faults, the upgrade of the SDK, and the time of the bug. */
+  mend(): void {
+    this.#traps = [];
+    if (this.#secondRelease !== undefined) this.#secondRelease = "today";
+    const hasBug = uses(this.#around.played.program, "bug");
+    if (hasBug) this.version = 2;
+    const isOutdated = ({ info }: LedgerWorker) => info.release !== "today" || (hasBug && info.version === 1);
+    if (!this.#workers.some(isOutdated)) return;
+    this.killAll();
+    this.start();
+  }
+
+  close(): void {
+    this.killAll();
+    this.#desk?.kill();
+  }
+
+  #hire(release: ReleaseName, version: number): void {
+    const { played, history } = this.#around;
+    const sdk = this.#releases[release];
+    const info = { name: `worker-${++this.#hired}`, release, version };
+    const worker: LedgerWorker = new LedgerWorker(sdk, info, this.#around, {
+      faultOf: (method, path) => this.#faultOf(info.name, method, path),
+      onCrash: () => this.#replace(worker),
+    });
+    history.add({ is: "hired", worker: info });
+    this.#workers.push(worker);
+    const build = { sdk, program: played.program, version, hasBug: version === 1, outside: worker.outside };
+    const { workflows = [], activities = [] } = definitionsOf(build);
+    const scheduler = played.story.some((action) => action.do === "schedule") ? sdk.scheduler.workflows : [];
+    worker.start({ workflows: [...workflows, ...scheduler], activities });
+  }
+
+  #replace(worker: LedgerWorker): void {
+    worker.kill();
+    this.#workers = this.#workers.filter((other) => other !== worker);
+    this.#hire(worker.info.release, worker.info.version);
+  }
+
+  #openDesk(): void {
+    const { today } = this.#releases;
+    const hooks = { faultOf: () => undefined, onCrash: () => undefined };
+    this.#desk = new LedgerWorker(today, { name: "desk", release: "today", version: 1 }, this.#around, hooks);
+    this.#desk.start({ workflows: [deskOf(today)] });
+  }
+
+  #faultOf(worker: string, method: string, path: string): Fault | undefined {
+    const { history } = this.#around;
+    if (++this.#requests > requestsMax) {
+      history.add({ is: "escaped", error: new Error(`the workers have sent more than ${requestsMax} requests`) });
+      this.killAll();
+    }
+    const [trap] = this.#traps;
+    const written = /^(?:PUT|PATCH) \/state\/([^/]+)/.exec(`${method} ${path}`)?.[1];
+    if (trap === undefined || written === undefined || trap.skips-- > 0) return undefined;
+    this.#traps.shift();
+    history.note(`${worker} ${trap.fault} its write to ${decodeURIComponent(written)}`);
+    return trap.fault;
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * All that was seen outside of slct while a case was played, in its order. The rules judge only this.
+ */
+import type { RetryOut, RunSummaryOut } from "../../sdk/client.js";
+import type { Flaw, Overlap, ReleaseName, Verb } from "./case.js";
+
+export interface WorkerInfo {
+  readonly name: string;
+  readonly release: ReleaseName;
+  readonly version: number;
+  diedAtMs?: number;
+}
+
+/** What a step asks of the bank. */
+export interface Order {
+  /** A `bill` is the charge of an activity, and a `credit` that of an object. */
+  readonly kind: "charge" | "bill" | "credit" | "refund" | "mail";
+  readonly path: string;
+  /** The ID of the run that has the step, or that has called the activity or the object. */
+  readonly run: string;
+  readonly fails?: Flaw | undefined;
+  readonly seconds?: number | undefined;
+  /** The step has `attempts: 1`. */
+  readonly once?: boolean | undefined;
+  /** The run has registered the refund of this charge already. */
+  readonly isDeferred?: boolean | undefined;
+  /** The path of the take whose place the code holds. */
+  readonly place?: string | undefined;
+  /** Of a refund: the path of its charge, and the receipt if the code has it. */
+  readonly undoes?: { readonly path: string; readonly receipt?: string | undefined };
+  readonly mail?: { readonly quote: string; readonly promise: string };
+}
+
+/** A run returns the results of all its statements, so its output names all that it relies on. A string is a receipt. */
+export type Output =
+  | null
+  | string
+  | { readonly input: string; readonly isOrdered: boolean }
+  | { readonly quote: string; readonly approved: string | null }
+  | readonly Output[];
+
+/** What workflow code reports, as it would to a log. A replay reports it again. */
+export type Report =
+  | { readonly is: "begin"; readonly tenant: string }
+  | { readonly is: "result"; readonly receipt: string; readonly isDeferred: boolean }
+  /** A wait has ended. It has no value if its timer has won. */
+  | { readonly is: "wait"; readonly kind: "signal" | "request" | "approval"; readonly value: string | undefined }
+  | { readonly is: "draw"; readonly uuid: string; readonly after: string }
+  | { readonly is: "use"; readonly kind: "take" | "ask" };
+
+export interface Reporter {
+  readonly path: string;
+  readonly run: string;
+  readonly worker: WorkerInfo;
+}
+
+/** A run as a list shows it. */
+export interface Run extends RunSummaryOut {
+  readonly path: string;
+}
+
+export interface VerbOptions {
+  readonly from?: string;
+  readonly force?: boolean;
+  readonly now?: boolean;
+  readonly dropSignals?: boolean;
+  readonly version?: number;
+}
+
+export interface Attempt {
+  readonly is: "verb";
+  readonly verb: Verb;
+  readonly run: Run;
+  readonly options: VerbOptions;
+  /** The path of the new run of a fork. */
+  readonly copy?: string | undefined;
+  readonly dryRun: RetryOut | undefined;
+  /** The error of the dry run or of the call. The event comes before the effects of the call, so this is set later. */
+  refusal: Error | undefined;
+}
+
+export type Happening =
+  | (Report & Reporter)
+  /** A call has no worker if the operator has made it by hand. */
+  | (Order & {
+      readonly is: "call";
+      readonly key: string;
+      readonly worker: WorkerInfo | undefined;
+      readonly receipt: string | undefined;
+      readonly hasFailed: boolean;
+    })
+  /** The bank has answered the call with this index, and its step still waited for that. */
+  | { readonly is: "answer"; readonly call: number }
+  | (Pick<Order, "kind" | "path" | "run"> & { readonly is: "charged"; readonly receipt: string })
+  | (Pick<Order, "path" | "run"> & { readonly is: "refunded"; readonly receipt: string; readonly key: string })
+  | { readonly is: "started"; readonly id: string }
+  | { readonly is: "scheduled"; readonly overlap: Overlap; readonly ids: readonly string[] }
+  | { readonly is: "told"; readonly run: Run; readonly value: string }
+  | { readonly is: "asked"; readonly run: Run; readonly value: string; readonly answer: string | Error }
+  | { readonly is: "approved"; readonly path: string; readonly quote: string }
+  | Attempt
+  | { readonly is: "look"; readonly runs: readonly Run[] }
+  | { readonly is: "completed"; readonly run: Run; readonly output: Output; readonly unread: readonly unknown[] }
+  | { readonly is: "hired"; readonly worker: WorkerInfo }
+  | { readonly is: "died"; readonly worker: WorkerInfo }
+  /** From here on, the bank works, the code is correct, and no worker fails. */
+  | { readonly is: "all fixed" }
+  | {
+      readonly is: "audit";
+      readonly runs: readonly Run[];
+      readonly findings: readonly string[];
+      readonly isFree: boolean;
+    }
+  | { readonly is: "escaped"; readonly error: unknown }
+  /** A line of the story that no rule reads. */
+  | { readonly is: "note"; readonly text: string };
+
+export interface Moment {
+  readonly index: number;
+  readonly atMs: number;
+}
+
+export type Event = Happening & Moment;
+export type EventOf<Is extends Event["is"]> = Extract<Event, { readonly is: Is }>;
+
+export class History {
+  readonly events: Event[] = [];
+  readonly #now: () => number;
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  add<T extends Happening>(happening: T): T & Moment {
+    const event = { ...happening, index: this.events.length, atMs: this.#now() };
+    this.events.push(event);
+    return event;
+  }
+
+  note(text: string): void {
+    this.add({ is: "note", text });
+  }
+
+  all<Is extends Event["is"]>(is: Is): EventOf<Is>[] {
+    return this.events.filter((event): event is EventOf<Is> => event.is === is);
+  }
+}
+
+export function isOpen({ Status }: Run): boolean {
+  return Status === "pending" || Status === "running" || Status === "waiting" || Status === "paused";
+}
+
+export function owes({ Problem }: Run): boolean {
+  return Problem?.Code === "owed";
+}
+
+/** An ID can be used again, so it does not identify a run alone. */
+export function isSameRun(one: Run, other: Run): boolean {
+  return one.ID === other.ID && one.CreatedAt === other.CreatedAt && one.path === other.path;
+}
+
+/** The last one of the events that have the same key. */
+export function lastOfEach<T>(events: readonly T[], keyOf: (event: T) => unknown): T[] {
+  return [...new Map(events.map((event) => [keyOf(event), event])).values()];
+}

@@ -1,0 +1,27 @@
+/**
+ * What the command and the tests do with a case: play and judge it, and explain a violation by a small case.
+ */
+import type { Case } from "./case.js";
+import type { Releases } from "./fleet.js";
+import type { History } from "./history.js";
+import { judge, type RuleName, type Verdict } from "./judge.js";
+import { play } from "./play.js";
+import { reportOf } from "./report.js";
+import { shrink } from "./shrink.js";
+
+export interface Trial {
+  readonly history: History;
+  readonly verdict: Verdict;
+}
+
+export async function trialOf(played: Case, releases: Releases): Promise<Trial> {
+  const history = await play(played, releases);
+  return { history, verdict: judge(history, played.program) };
+}
+
+/** The report of the smallest case that was found to break this rule too. It plays about a hundred cases. */
+export async function explain(found: Case, rule: RuleName, releases: Releases): Promise<string> {
+  const small = await shrink(found, async (candidate) => (await trialOf(candidate, releases)).verdict.has(rule));
+  const { history, verdict } = await trialOf(small, releases);
+  return reportOf(small, history, verdict);
+}

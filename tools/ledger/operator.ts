@@ -1,0 +1,193 @@
+/**
+ * What the operator does to runs. Each verb that has a dry run makes it first, and stops if that is refused.
+ */
+import type { RetryOut } from "../../sdk/client.js";
+import { isWorkflowName, type Repair, type Verb } from "./case.js";
+import { isOpen, lastOfEach, owes, type EventOf, type Run, type VerbOptions } from "./history.js";
+import { nameOf } from "./paths.js";
+import { nth, type Stage } from "./stage.js";
+
+interface Command {
+  readonly verb: Verb;
+  readonly run: Run;
+  readonly options?: VerbOptions;
+  readonly copy?: string;
+  readonly dryRun?: (options: VerbOptions) => Promise<RetryOut>;
+  readonly call: (options: VerbOptions) => Promise<unknown>;
+}
+
+type Manner = Pick<Repair, "insists" | "losesAnswer">;
+
+export async function repair(stage: Stage, action: Repair): Promise<void> {
+  const command = action.do === "settle" ? await settlementFor(stage, action) : await commandFor(stage, action);
+  if (command === undefined) return;
+  if (action.isFixed) stage.bank.setBroken(false);
+  await perform(stage, command, action);
+}
+
+/**
+ * Gets a broken run going, as the manual and the refusals advise. It resumes or retries the run, and sends it back to its start
+ * if the repair is refused.
+ */
+export async function recover(stage: Stage, run: Run): Promise<void> {
+  const insisting = { insists: true };
+  if (isOpen(run) && run.Problem?.Code !== "refused") {
+    await perform(stage, { verb: "resume", run, call: () => stage.client.resumeRun(run.ID) }, {});
+    return;
+  }
+  const isRetried = !isOpen(run) && (await perform(stage, retryOf(stage, run, {}), insisting));
+  if (!isRetried && !owes(run)) await perform(stage, resetOf(stage, run, { from: "start" }), insisting);
+}
+
+/** @returns whether the verb was accepted */
+async function perform(stage: Stage, command: Command, { insists, losesAnswer }: Manner): Promise<boolean> {
+  const { verb, run, options = {}, copy } = command;
+  const dryRun = command.dryRun && (await stage.outcomeOf(command.dryRun(options)));
+  const event = stage.history.add<Omit<EventOf<"verb">, "index" | "atMs">>({
+    is: "verb",
+    verb,
+    run,
+    options,
+    copy,
+    dryRun: dryRun?.value,
+    refusal: dryRun?.error,
+  });
+  if (event.refusal === undefined) {
+    stage.losesAnswer = losesAnswer === true;
+    event.refusal = (await stage.outcomeOf(command.call(options))).error;
+    stage.losesAnswer = false;
+    await stage.look();
+  }
+  if (event.refusal === undefined) return true;
+  if (!insists || !/\bforce\b/i.test(event.refusal.message)) return false;
+  return perform(stage, { ...command, options: { ...options, force: true } }, { losesAnswer });
+}
+
+async function commandFor(stage: Stage, action: Repair): Promise<Command | undefined> {
+  const { client, fleet } = stage;
+  const run = await choose(stage, action);
+  if (run === undefined) return undefined;
+  const from = await stepOf(stage, run, action.from);
+  const options = { ...(from !== undefined && { from }), ...(action.dropSignals && { dropSignals: true }) };
+  switch (action.do) {
+    case "cancel":
+      return { verb: "cancel", run, call: () => client.cancel(run.ID) };
+    case "terminate":
+      return { verb: "terminate", run, call: () => client.terminate(run.ID) };
+    case "retry":
+      return retryOf(stage, run, action.now ? { now: true } : options);
+    case "reset":
+      return resetOf(stage, run, { from: "start", ...options, ...(action.toNewest && { version: fleet.version }) });
+    case "fork":
+      return forkOf(stage, run, from === undefined ? {} : { from });
+    case "restart":
+      return restartOf(stage, run);
+    case "settle":
+      return undefined;
+  }
+}
+
+/** If no run fits yet, the operator comes back later. */
+async function choose(stage: Stage, action: Repair): Promise<Run | undefined> {
+  const isWanted = (run: Run) => (run.Type === "main") === !action.ofChild && fits(run, action);
+  const runs = await stage.look();
+  if (runs.some(isWanted) || action.ofChild || !runs.some(isOpen)) return nth(runs.filter(isWanted), action.run);
+  await stage.cluster.advance("45m");
+  return nth((await stage.look()).filter(isWanted), action.run);
+}
+
+function fits(run: Run, action: Repair): boolean {
+  switch (action.do) {
+    case "cancel":
+    case "terminate":
+      return isOpen(run);
+    case "retry":
+      return run.Status === "failed" || owes(run) || (action.now === true && run.Problem?.Code === "retrying");
+    case "reset":
+    case "settle":
+      return isWorkflowName(run.Type);
+    case "fork":
+      return run.Type === "main";
+    case "restart":
+      return run.Type === "main" && !isOpen(run);
+  }
+}
+
+/** The name of a charge or of a child that the timeline offers as a place to go back to. */
+async function stepOf({ client }: Stage, run: Run, number: number | undefined): Promise<string | undefined> {
+  if (number === undefined) return undefined;
+  const { Records } = await client.getTimeline(run.ID, { items: true });
+  const names = Records.flatMap(({ Name, Past }) => (Past ? [] : (Name ?? [])));
+  const places = names.filter((name) => /^(charge|quote|uuid)\d/.test(name) || isWorkflowName(name));
+  return nth([...new Set(places)], number - 1);
+}
+
+function retryOf({ client }: Stage, run: Run, options: VerbOptions): Command {
+  const dryRun = (given: VerbOptions) => client.previewRetry(run.ID, given);
+  return { verb: "retry", run, options, dryRun, call: (given) => client.retry(run.ID, given) };
+}
+
+function resetOf({ client }: Stage, run: Run, options: VerbOptions): Command {
+  const reset = ({ from, ...given }: VerbOptions, dryRun: boolean) => client.reset(run.ID, from, { ...given, dryRun });
+  return { verb: "reset", run, options, dryRun: (given) => reset(given, true), call: (given) => reset(given, false) };
+}
+
+function forkOf(stage: Stage, run: Run, options: VerbOptions): Command {
+  const { client } = stage;
+  const id = `${run.ID.slice("main/".length)}.fork${stage.nextNumber()}`;
+  return {
+    verb: "fork",
+    run,
+    options,
+    copy: id + (run.Labels?.["life"] ?? ""),
+    dryRun: (given) => client.previewFork(run.ID, { ...given, id }),
+    call: (given) => client.fork(run.ID, { ...given, id }),
+  };
+}
+
+function restartOf(stage: Stage, run: Run): Command {
+  const id = run.ID.slice("main/".length);
+  const life = `-again${stage.nextNumber()}`;
+  const input = { life, origin: id + life, tenant: "x" };
+  const call = () => stage.client.start(stage.main, input, { id, ifEnded: "restart", labels: { life } });
+  return { verb: "restart", run, call };
+}
+
+/** The operator makes a failed or unanswered call of the bank by hand, with the key of its step, and settles the step. */
+async function settlementFor(stage: Stage, action: Repair): Promise<Command | undefined> {
+  const { client, history, bank } = stage;
+  const runs = await stage.look();
+  const answered = new Set(history.all("answer").map(({ call }) => call));
+  const unfinished = lastOfEach(history.all("call"), ({ path }) => path)
+    .filter((call) => call.kind !== "credit" && call.worker !== undefined)
+    .filter((call) => call.hasFailed || !answered.has(call.index));
+  const call = nth(unfinished, action.run);
+  const run = runs.find(({ ID, path }) => ID === call?.run && call.path.startsWith(`${path}/`));
+  if (call === undefined || run === undefined) return undefined;
+  const step = call.kind === "bill" ? await callOf(stage, run, runs, call.path) : nameOf(call.path);
+  if (step === undefined) return undefined;
+
+  const settle = (value: () => unknown, { force = false }: VerbOptions, dryRun: boolean) => {
+    const error = Object.assign(new Error("the operator has given up"), { code: "bank" });
+    return client.settle(run.ID, step, action.withError ? { error } : { value: value() }, {
+      ...(force && { force }),
+      dryRun,
+    });
+  };
+  const byHand = () => bank.call({ ...call, fails: undefined }, call.key, 1, undefined).receipt ?? "done";
+  return {
+    verb: "settle",
+    run,
+    options: { from: step },
+    dryRun: (given) => settle(() => "a receipt", given, true),
+    call: (given) => settle(byHand, given, false),
+  };
+}
+
+/** The `Op` with which `run` has called the activity at `path`. */
+async function callOf({ client }: Stage, run: Run, runs: readonly Run[], path: string): Promise<string | undefined> {
+  const task = runs.findLast((one) => one.path === path && one.Parent === run.ID);
+  if (task === undefined) return undefined;
+  const { Records } = await client.getTimeline(run.ID, { items: true });
+  return Records.find(({ Child }) => Child === task.ID)?.Op;
+}

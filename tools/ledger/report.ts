@@ -1,0 +1,119 @@
+/**
+ * Prints a case for a reader: its program, what happened, the violations, and the command that plays it again.
+ */
+import { statementsIn, workflowNames, type Block, type Case, type Program, type Statement } from "./case.js";
+import type { Event, EventOf, History, Run } from "./history.js";
+import type { Verdict } from "./judge.js";
+
+export function reportOf(played: Case, history: History, verdict: Verdict): string {
+  const violations = [...verdict].map(([rule, sentence]) => `${rule}: ${sentence}`);
+  const parts = [
+    programLines(played.program),
+    storyLines(history),
+    violations.length > 0 ? violations : ["no rule is broken"],
+    [`npm run ledger -- --case '${JSON.stringify(played)}'`],
+  ];
+  return parts.map((lines) => lines.join("\n")).join("\n\n");
+}
+
+/** Each statement has the number that its paths have. */
+function programLines(program: Program): string[] {
+  const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
+  const blockLines = (block: Block, indent: string): string[] =>
+    block.flatMap((statement: Statement) => [
+      `${indent}${statement.kind}${statements.indexOf(statement) + 1} ${fieldsOf(statement)}`,
+      ...("body" in statement ? blockLines(statement.body, `${indent}  `) : []),
+      ...("other" in statement ? [`${indent}other`, ...blockLines(statement.other, `${indent}  `)] : []),
+    ]);
+  const workflows = workflowNames.flatMap((name) => {
+    const definition = program[name];
+    return definition ? [`${name} ${fieldsOf(definition)}`, ...blockLines(definition.body, "  ")] : [];
+  });
+  return [`program ${fieldsOf(program)}`, ...workflows];
+}
+
+function fieldsOf(part: object): string {
+  const shownElsewhere: readonly string[] = ["kind", "body", "other", ...workflowNames];
+  const fields = Object.entries(part).filter(([name, value]) => !shownElsewhere.includes(name) && value !== undefined);
+  return fields.map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(" ");
+}
+
+function storyLines({ events }: History): string[] {
+  const beginMs = events[0]?.atMs ?? 0;
+  const keys = [...new Set(events.flatMap((event) => (event.is === "call" ? event.key : [])))];
+  let shown: readonly string[] = [];
+  return events.flatMap((event) => {
+    let lines = linesOf(event, keys);
+    if (event.is === "look") {
+      // A look shows only what has changed.
+      const earlier = shown;
+      shown = lines;
+      lines = lines.filter((line) => !earlier.includes(line));
+    }
+    return lines.map((line) => `${((event.atMs - beginMs) / 1000).toFixed(1).padStart(10)} s  ${line}`);
+  });
+}
+
+function linesOf(event: Event, keys: readonly string[]): string[] {
+  switch (event.is) {
+    case "call": {
+      const how = [`key ${keys.indexOf(event.key) + 1}`, event.worker?.name ?? "by hand", event.receipt];
+      return [`${event.path}: ${how.filter(Boolean).join(", ")}${event.hasFailed ? `, ${event.fails}` : ""}`];
+    }
+    case "refunded":
+      return [`${event.receipt} is refunded`];
+    case "wait":
+      return [`${event.path} gets ${event.value ?? "its timer"}`];
+    case "started":
+      return [`${event.id} is started`];
+    case "scheduled":
+      return [`a schedule with the overlap ${event.overlap} is set`];
+    case "told":
+      return [`${event.run.ID} is told "${event.value}"`];
+    case "asked":
+      return [`"${event.value}" gets the answer ${String(event.answer)}`];
+    case "approved":
+      return [`${event.quote} is approved`];
+    case "verb":
+      return verbLines(event);
+    case "look":
+      return event.runs.map(statusOf);
+    case "completed":
+      return [`${event.run.ID} has returned ${JSON.stringify(event.output)}`];
+    case "hired":
+      return [`${event.worker.name} starts with version ${event.worker.version} on the SDK ${event.worker.release}`];
+    case "died":
+      return [`${event.worker.name} is killed`];
+    case "all fixed":
+      return ["all is fixed"];
+    case "note":
+      return [event.text];
+    case "answer":
+    case "charged":
+    case "begin":
+    case "result":
+    case "draw":
+    case "use":
+    case "audit":
+    case "escaped":
+      return [];
+  }
+}
+
+function verbLines({ verb, run, options, dryRun, refusal }: EventOf<"verb">): string[] {
+  const head = `${verb.toUpperCase()} ${run.ID} ${fieldsOf(options)}`;
+  if (refusal !== undefined) return [`${head} is refused: ${refusal.message}`];
+  if (dryRun === undefined) return [head];
+  const { Again, MaybeAgain, Owed, Cancelled, Deleted, Signals, Dropped, Warnings } = dryRun;
+  const listed = (word: string, entries: typeof Again) =>
+    entries.map(
+      ({ ID, Kind, Name = "", Child = "", Keys }) => `  ${word}: ${ID} ${Kind} ${Name} ${Child} with ${Keys} keys`,
+    );
+  const others = fieldsOf({ Owed, Cancelled, Deleted, Signals, Dropped, Warnings });
+  return [head, ...listed("again", Again), ...listed("maybe again", MaybeAgain), ...(others ? [`  ${others}`] : [])];
+}
+
+function statusOf({ ID, path, Status, Problem, Error }: Run): string {
+  const why = Problem ? `${Problem.Code}: ${Problem.Message}` : Error?.Message;
+  return `${ID} at ${path} is ${Status}${why === undefined ? "" : ` (${why})`}`;
+}

@@ -1,0 +1,93 @@
+/**
+ * When all is fixed, each run can be brought to its end. So a repair that is always refused does not pass.
+ */
+import { before, type Facts, type Rule } from "../facts.js";
+import { isOpen, owes, type Run } from "../history.js";
+
+export const endRules = {
+  "run-hangs": runHangs,
+  "run-stays-broken": runStaysBroken,
+  "retry-refused": retryRefused,
+  "no-way-out": noWayOut,
+  "error-escapes": errorEscapes,
+} satisfies Record<string, Rule>;
+
+/** The codes with which a verb says no. */
+const refusalCodes = ["bad_request", "busy", "too_large", "not_failed", "not_found", "ended", "exists", "encoded"];
+
+/** At the end, no run waits. */
+function* runHangs(facts: Facts): Iterable<string> {
+  if (hasEarlierWaits(facts)) return;
+  for (const { runs, findings } of facts.all("audit")) {
+    const open = runs.filter(isOpen);
+    const [first] = open;
+    if (first === undefined || open.some(({ Problem }) => Problem)) continue;
+    const shown = findings.length > 0 ? `the finding ${findings.join("; ")}` : "no problem and no finding";
+    yield `all is fixed, but ${first.ID} still waits, with ${shown}`;
+  }
+}
+
+/** At the end, no open run has a problem, because the code is correct and the operator has followed the advice. */
+function* runStaysBroken(facts: Facts): Iterable<string> {
+  if (hasEarlierWaits(facts)) return;
+  for (const { ID, Problem } of facts.all("audit").flatMap(({ runs }) => runs.filter(isOpen)))
+    if (Problem) yield `all is fixed, but ${ID} has the problem ${Problem.Code}: ${Problem.Message}`;
+}
+
+/**
+ * Only a worker decides which places its code takes again, and at which run a request waits. An upgrade does not mend a wait that
+ * a worker of 0.4.0 has stored, and other runs can wait behind that. So the end of the runs is promised only without such waits.
+ */
+function hasEarlierWaits(facts: Facts): boolean {
+  return facts.all("use").some(({ worker }) => worker.release !== "today");
+}
+
+/**
+ * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
+ * nothing is owed or deleted, and no step with `attempts: 1` was aborted.
+ */
+function* retryRefused(facts: Facts): Iterable<string> {
+  for (const event of facts.all("verb")) {
+    const { verb, run, options, refusal } = event;
+    if (verb !== "retry" || refusal === undefined || options.from !== undefined || !isDeclined(run)) continue;
+    const earlier = before(facts.verbs, event);
+    const runs = facts.runsBefore(event);
+    const sightings = before(facts.all("look"), event).flatMap((look) => look.runs);
+    const isUntouched = earlier.every(
+      (one) => one.verb === "retry" && one.options.from === undefined && !one.options.force,
+    );
+    const isWhole = !sightings.some(owes) && sightings.every(({ ID }) => runs.some((one) => one.ID === ID));
+    const isAtRest = !runs.some(isOpen) || (refusal as { code?: string }).code !== "busy";
+    if (isUntouched && isWhole && isAtRest && !hasAbortedOnce(facts))
+      yield `the plain retry of ${run.ID} is refused: ${refusal.message}`;
+  }
+}
+
+/** A step also counts as aborted if its answer came at the moment of a failure or a crash, so that it may not be stored. */
+function hasAbortedOnce(facts: Facts): boolean {
+  const calls = facts.all("call").filter(({ once, hasFailed }) => once && !hasFailed);
+  return calls.some((call) => !facts.stored("result").some(({ receipt }) => receipt === call.receipt));
+}
+
+/** After all is fixed, the repairs that the refusals name end each failure by the bank, and each debt. */
+function* noWayOut(facts: Facts): Iterable<string> {
+  for (const run of facts.all("audit").flatMap(({ runs }) => runs)) {
+    if (!isDeclined(run) && !owes(run)) continue;
+    const refusal = facts.all("verb").findLast((one) => one.run.ID === run.ID)?.refusal;
+    yield `all is fixed, but no repair has helped ${run.ID}: ${refusal?.message ?? run.Error?.Message}`;
+  }
+}
+
+function isDeclined({ Type, Status, Error }: Run): boolean {
+  return Type === "main" && Status === "failed" && Error?.Code === "bank";
+}
+
+/** No error reaches the process, the cluster comes to rest, and each verb gets a clear answer. */
+function* errorEscapes(facts: Facts): Iterable<string> {
+  for (const { error } of facts.all("escaped"))
+    yield `an error has reached the process: ${error instanceof Error ? error.stack : String(error)}`;
+  for (const { verb, run, refusal } of facts.all("verb")) {
+    if (refusal === undefined || refusalCodes.includes((refusal as { code?: string }).code ?? "")) continue;
+    yield `the ${verb} of ${run.ID} has no clear answer: ${refusal.stack}`;
+  }
+}

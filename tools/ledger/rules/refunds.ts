@@ -1,0 +1,115 @@
+/**
+ * A compensation undoes its own work, once, and is never forgotten.
+ */
+import { before, between, repeats, type Facts, type Rule } from "../facts.js";
+import { isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
+import { isWithin, pathOfReceipt, runOf } from "../paths.js";
+
+export const refundRules = {
+  "refund-foreign": refundForeign,
+  "refund-twice": refundTwice,
+  "refund-overtaken": refundOvertaken,
+  "refund-missing": refundMissing,
+  "debt-forgotten": debtForgotten,
+  "debt-repeated": debtRepeated,
+  "retry-flips": retryFlips,
+} satisfies Record<string, Rule>;
+
+/** A run refunds only its own charges. So a fork does not refund those that it has copied. */
+function* refundForeign(facts: Facts): Iterable<string> {
+  for (const { path, receipt } of facts.all("refunded"))
+    if (runOf(path) !== runOf(pathOfReceipt(receipt))) yield `${path} refunds ${receipt} of another run`;
+}
+
+/** A charge is refunded once, unless the operator has forced a repair that keeps it. */
+function* refundTwice(facts: Facts): Iterable<string> {
+  for (const [first, second] of repeats(facts.all("refunded"), ({ receipt, path }) => `${receipt} ${path}`))
+    if (!facts.isForced(first.path, first, second)) yield `${first.receipt} is refunded twice`;
+}
+
+/** A child that a repair cancels refunds before its successor charges, unless the operator has interfered with that child. */
+function* refundOvertaken(facts: Facts): Iterable<string> {
+  for (const [first, second] of repeats(facts.all("charged"), ({ path }) => path)) {
+    const refund = facts.refundOf(first.receipt);
+    if (first.run === second.run || refund === undefined || refund.index < second.index) continue;
+    const verbs = between(facts.verbs, first, second);
+    const isCancelled = verbs.some(({ dryRun }) => dryRun?.Cancelled?.includes(first.run));
+    const isStopped = verbs.some(({ verb, run }) => verb === "terminate" && run.ID === first.run);
+    if (isCancelled && !isStopped && !facts.isForced(first.path, first, second))
+      yield `a new child charges ${first.path} before the cancelled one has refunded it`;
+  }
+}
+
+/** A failed or cancelled run has made its refunds, or shows that it owes. */
+function* refundMissing(facts: Facts): Iterable<string> {
+  const deferred = [...facts.all("call"), ...facts.stored("result")]
+    .filter(({ receipt, isDeferred }) => receipt !== undefined && isDeferred)
+    .sort((one, other) => one.index - other.index);
+  for (const look of facts.all("look")) {
+    for (const debt of lastOfEach(before(deferred, look), ({ receipt, run }) => `${receipt} ${run}`)) {
+      const path = pathOfReceipt(debt.receipt ?? "");
+      const run = look.runs.find(
+        (one) => one.ID === debt.run && one.path === runOf(path) && one.CreatedAt <= debt.atMs,
+      );
+      if (run === undefined || (run.Status !== "failed" && run.Status !== "cancelled") || owes(run)) continue;
+      if (facts.isRefunded(debt.receipt, look) || isReleased(facts, run, path, debt, look)) continue;
+      yield `${run.ID} is ${run.Status}, and neither refunds nor owes ${debt.receipt}`;
+    }
+  }
+}
+
+/** Whether the operator has freed the run from the refund of the charge at `path`. */
+function isReleased(facts: Facts, run: Run, path: string, debt: Moment, look: Moment): boolean {
+  // A `p.defer` before the step of a fork belongs to the original, even if the fork makes the charge again.
+  const isFork = facts.verbs.some(({ copy, options }) => copy === run.path && options.from !== undefined);
+  if (isFork && facts.all("call").some((call) => call.path === path && call.isDeferred)) return true;
+  // A termination compensates nothing, and neither does a repair that goes back before a charge.
+  return between(facts.verbs, debt, look).some(
+    (verb) =>
+      (verb.verb === "terminate" && verb.run.ID === run.ID) ||
+      (verb.verb !== "fork" && facts.announcesNewKey(verb, path)),
+  );
+}
+
+/** A run that owes does not disappear. */
+function* debtForgotten(facts: Facts): Iterable<string> {
+  for (const [first, second] of repeats(facts.all("look"), ({ is }) => is)) {
+    const gone = first.runs.filter((run) => owes(run) && !second.runs.some((later) => isSameRun(later, run)));
+    for (const run of gone)
+      for (const { path } of failedRefunds(facts, run, second)) yield `${run.ID} owed ${path}, and is gone`;
+  }
+}
+
+/** Neither a repair nor a fork repeats a charge whose refund is owed. `force` does not allow it either. */
+function* debtRepeated(facts: Facts): Iterable<string> {
+  for (const verb of facts.verbs.filter(({ dryRun }) => dryRun !== undefined)) {
+    const debtors = facts.runsBefore(verb).filter((run) => owes(run) && isWithin(run.path, verb.run.path));
+    for (const debtor of debtors) {
+      for (const { undoes } of failedRefunds(facts, debtor, verb)) {
+        const path = undoes?.path.replace(verb.run.path, verb.copy ?? verb.run.path);
+        const again = facts.all("charged").find((charge) => charge.path === path && charge.index > verb.index);
+        if (again === undefined || facts.verbsAt(again.path, verb, again).length > 0) continue;
+        if (failedRefunds(facts, debtor, again).some((refund) => refund.undoes?.path === undoes?.path))
+          yield `${again.path} is charged although ${debtor.ID} owes the refund of that work`;
+      }
+    }
+  }
+}
+
+/** The refunds of this run whose last call before that moment has failed without an effect. */
+function failedRefunds(facts: Facts, run: Run, moment: Moment): EventOf<"call">[] {
+  const calls = before(facts.all("call"), moment).filter((call) => call.kind === "refund" && call.run === run.ID);
+  const own = calls.filter(({ path }) => runOf(path) === run.path);
+  return lastOfEach(own, ({ path }) => path).filter(({ hasFailed }) => hasFailed);
+}
+
+/** The same command does not refund the first time, and charge again the second time. */
+function* retryFlips(facts: Facts): Iterable<string> {
+  for (const [first, second] of repeats(facts.verbs, ({ run }) => run.ID)) {
+    const arePlain = [first, second].every(({ verb, options }) => verb === "retry" && !options.from && !options.force);
+    if (!arePlain || !first.dryRun?.Owed?.includes(first.run.ID) || second.dryRun?.Owed?.includes(first.run.ID))
+      continue;
+    if (second.dryRun?.Again.some(({ Keys }) => Keys === "new"))
+      yield `a retry of ${first.run.ID} has finished a refund, and the same retry then repeats the work`;
+  }
+}

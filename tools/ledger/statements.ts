@@ -1,0 +1,289 @@
+/**
+ * Executes the statements of a program as workflow code.
+ *
+ * Each tree of statements is a correct program. A statement that would be a mistake at its place does less: for example, a take
+ * inside a take takes nothing, because it could wait for itself.
+ */
+import type { Case as SelectCase, ProcessRef } from "../../sdk/client.js";
+import type { ProcessContext, StepContext, WorkflowContext } from "../../sdk/sdk.js";
+import type { Block, ChildId, Effect, Statement, StatementOf, Undo } from "./case.js";
+import type { Order, Output, Report } from "./history.js";
+
+export interface Input {
+  /** The path of a child. A run of `main` has that of its key and `life`. */
+  readonly path?: string;
+  readonly life?: string;
+  /** The path of the run that a fork was copied from. */
+  readonly origin?: string;
+  readonly tenant: string;
+  readonly item?: number | undefined;
+}
+
+/** What the code of one worker can reach. */
+export interface Outside {
+  readonly callBank: (order: Order, step: StepContext) => Promise<string>;
+  readonly report: (report: Report, run: string, path: string) => void;
+}
+
+/** What is the same for all statements of a workflow. */
+export interface Code extends Outside {
+  readonly version: number;
+  readonly hasBug: boolean;
+  readonly numbers: ReadonlyMap<Statement, number>;
+  readonly child: ProcessRef<Input, Output> | undefined;
+  readonly bill: ProcessRef<Order, string>;
+  readonly credit: (key: string) => ProcessRef<Credit, string>;
+}
+
+export interface Credit {
+  readonly order: Order;
+  readonly sleep: StatementOf<"message">["sleep"];
+}
+
+/** Where a statement is. */
+export interface Frame {
+  readonly p: WorkflowContext;
+  readonly code: Code;
+  readonly input: Input;
+  /** The path of the run. */
+  readonly path: string;
+  /** The items and iterations around the statement, such as `.2_0`. */
+  readonly suffix: string;
+  /** The item of the outermost map, which may be in a caller. */
+  readonly item: number | undefined;
+  /** The path of the take whose place this code surely holds. */
+  readonly place?: string | undefined;
+  readonly isInTake?: boolean;
+  readonly isInLoop?: boolean;
+  readonly isInBranch?: boolean;
+  /** An error here ends the item, scope, iteration or run, and so frees its places. */
+  readonly errorEndsPlaces: boolean;
+}
+
+export const retry = { attempts: 3, first: "2m", max: "2m" } as const;
+export const deskId = "desk/1";
+export const takenLimit = "db";
+/** The errors that a `try` expects. It lets a cancellation and a bug pass. */
+const expectedCodes = ["bank", "timeout", "not_ready", "ended", "unanswered", "gone"];
+const staggerMs = 20_000;
+
+export async function execute(block: Block, frame: Frame): Promise<Output[]> {
+  const outputs: Output[] = [];
+  for (const statement of block) outputs.push(await executeOne(statement, frame));
+  return outputs;
+}
+
+async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  switch (statement.kind) {
+    case "charge":
+      return chargeWithUndo(statement, frame);
+    case "activity": {
+      const order = orderOf("bill", pathOf(statement, frame), statement, frame);
+      return p.call(code.bill, order, { labels: { path: order.path } });
+    }
+    case "message": {
+      const order = orderOf("credit", pathOf(statement, frame), statement, { ...frame, place: undefined });
+      return p.call(code.credit(statement.key), { order, sleep: statement.sleep }, { labels: { path: order.path } });
+    }
+    case "call": {
+      const start = startOf(statement, frame);
+      return start ? p.call(start.child, start.input, start.options) : null;
+    }
+    case "spawn":
+      return spawn(statement, frame);
+    case "sleep":
+      await p.sleep(statement.time);
+      return null;
+    case "signal":
+    case "request":
+      return receive(statement, frame);
+    case "approval":
+      return approval(statement, frame);
+    case "ask":
+      return ask(statement, frame);
+    case "uuid":
+      return draw(statement, frame);
+    case "bug":
+      if (code.hasBug) throw new TypeError("a bug");
+      return null;
+    case "scope":
+      return scope(statement, frame);
+    case "map":
+      return map(statement, frame);
+    case "go": {
+      const branch = (block: Block) => p.go((inner) => execute(block, { ...branchOf(frame), p: inner }));
+      return Promise.all([branch(statement.body), branch(statement.other)]);
+    }
+    case "all":
+      return Promise.all(statement.body.map((inner) => executeOne(inner, branchOf(frame))));
+    case "take":
+      return take(statement, frame);
+    case "loop":
+      return loop(statement, frame);
+    case "try":
+      return execute(statement.body, { ...frame, errorEndsPlaces: false }).catch(ignoreExpected);
+    case "since":
+      return execute(code.version >= 2 && p.since(2) ? statement.body : statement.other, frame);
+  }
+}
+
+function pathOf(statement: Statement, { code, path, suffix }: Frame, word: string = statement.kind): string {
+  return `${path}/${word}${code.numbers.get(statement)}${suffix}`;
+}
+
+function orderOf(kind: Order["kind"], path: string, effect: Effect, { p, item, place }: Frame): Order {
+  const isSpared = effect.onlyItem !== undefined && item !== undefined && item !== effect.onlyItem;
+  return { kind, path, run: p.info.id, fails: isSpared ? undefined : effect.fails, seconds: effect.seconds, place };
+}
+
+function step(order: Order, { p, code, path }: Frame): Promise<string> {
+  const name = order.path.slice(path.length + 1);
+  return p.step(name, (context) => code.callBank(order, context), { retry: order.once ? { attempts: 1 } : retry });
+}
+
+/** A branch can outlive the failure of its sibling, and so the `p.free` of a take around both. */
+function branchOf(frame: Frame): Frame {
+  return { ...frame, place: undefined, isInBranch: true };
+}
+
+function ignoreExpected(error: unknown): null {
+  if (expectedCodes.includes((error as { code?: string }).code ?? "")) return null;
+  throw error;
+}
+
+async function chargeWithUndo(statement: StatementOf<"charge">, frame: Frame): Promise<string> {
+  const { p, code } = frame;
+  const path = pathOf(statement, frame);
+  // A loop refuses `p.defer`.
+  const undo = frame.isInLoop ? undefined : statement.undo;
+  const defer = ({ fails, sleep }: Undo, receipt?: string) =>
+    p.defer(async () => {
+      if (sleep !== undefined) await p.sleep(sleep);
+      const refund = orderOf("refund", pathOf(statement, frame, "refund"), { fails }, frame);
+      await step({ ...refund, undoes: { path, receipt } }, frame);
+    });
+
+  if (undo?.isEarly) defer(undo);
+  const order = { ...orderOf("charge", path, statement, frame), once: statement.once, isDeferred: undo?.isEarly };
+  const receipt = await step(order, frame);
+  if (undo && !undo.isEarly) defer(undo, receipt);
+  code.report({ is: "result", receipt, isDeferred: undo !== undefined }, p.info.id, path);
+  return receipt;
+}
+
+/** A run that holds a place starts no child, because the child could wait for that place. */
+function startOf(statement: Statement & { readonly id?: ChildId | undefined }, frame: Frame) {
+  const { p, code, input, item } = frame;
+  if (code.child === undefined || frame.isInTake) return undefined;
+  // A fork shares a child with a fixed ID with its original.
+  const owner = statement.id === "fixed" ? (input.origin ?? frame.path) : frame.path;
+  const path = pathOf(statement, { ...frame, path: owner }, statement.id ?? "call");
+  const options = {
+    labels: { path },
+    ...(statement.id === "fixed" && { id: path.replaceAll("/", "-") }),
+    ...(statement.id === "drawn" && { id: p.uuid() }),
+  };
+  return { child: code.child, input: { path, tenant: input.tenant, item }, options };
+}
+
+async function spawn(statement: StatementOf<"spawn">, frame: Frame): Promise<Output> {
+  const start = startOf(statement, frame);
+  const child = start && frame.p.spawn(start.child, start.input, start.options);
+  const outputs = await execute(statement.body, frame);
+  return child && !statement.isDetached ? [outputs, await child.result] : outputs;
+}
+
+/** Waits for `wanted` until the timer of the statement, and reports which has won. */
+async function waitFor<Got extends { readonly ok: boolean; readonly value?: unknown }>(
+  wanted: SelectCase<Got>,
+  statement: StatementOf<"signal" | "request" | "approval">,
+  frame: Frame,
+): Promise<Got | undefined> {
+  const { p, code } = frame;
+  const late = statement.isDeadline ? p.deadline(statement.time) : p.after(statement.time);
+  const fired = await p.select({ wanted, late });
+  const got = fired.tag === "late" ? undefined : (fired as unknown as Got);
+  const value = got?.value as string | undefined;
+  code.report({ is: "wait", kind: statement.kind, value }, p.info.id, pathOf(statement, frame));
+  return got;
+}
+
+async function receive(statement: StatementOf<"signal" | "request">, frame: Frame): Promise<Output> {
+  const { p, isInBranch } = frame;
+  if (statement.kind === "signal") {
+    const signal = await waitFor(p.inbox("note"), statement, frame);
+    return signal ? { input: signal.value as string, isOrdered: !isInBranch } : null;
+  }
+  const request = await waitFor(p.request("question"), statement, frame);
+  request?.reply(request.value);
+  return request ? { input: request.value as string, isOrdered: false } : null;
+}
+
+async function approval(statement: StatementOf<"approval">, frame: Frame): Promise<Output> {
+  const quote = await step(orderOf("charge", pathOf(statement, frame, "quote"), {}, frame), frame);
+  const promise = frame.p.promise<string>();
+  const mail = orderOf("mail", pathOf(statement, frame), {}, frame);
+  await step({ ...mail, mail: { quote, promise: promise.id } }, frame);
+  const settled = await waitFor(promise, statement, frame);
+  return { quote, approved: settled?.ok ? settled.value : null };
+}
+
+async function ask(statement: Statement, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  const path = pathOf(statement, frame);
+  code.report({ is: "use", kind: "ask" }, p.info.id, path);
+  await p.run(deskId).ask("question", path, { wait: "5m" }).catch(ignoreExpected);
+  return null;
+}
+
+async function draw(statement: Statement, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  const path = pathOf(statement, frame);
+  const after = await step(orderOf("charge", path, {}, frame), frame);
+  code.report({ is: "draw", uuid: p.uuid(), after }, p.info.id, path);
+  return after;
+}
+
+function scope({ body, timeout, isShielded }: StatementOf<"scope">, frame: Frame): PromiseLike<Output> {
+  const options: Parameters<ProcessContext["scope"]>[1] = {
+    ...(timeout !== undefined && { timeout }),
+    ...(isShielded && { cancel: "ignore" }),
+  };
+  return frame.p.scope((p) => execute(body, { ...frame, p, errorEndsPlaces: true }), options);
+}
+
+function map({ body, items, concurrency, isStaggered }: StatementOf<"map">, frame: Frame): PromiseLike<Output> {
+  const each = async (item: number, p: WorkflowContext): Promise<Output> => {
+    if (isStaggered) await p.sleep(item * staggerMs + 1);
+    const suffix = `${frame.suffix}.${item}`;
+    const inner = { ...frame, p, suffix, item: frame.item ?? item, isInBranch: true, errorEndsPlaces: true };
+    // If a `try` is the whole item, an error that it catches still ends the item.
+    const [only] = body;
+    if (body.length === 1 && only?.kind === "try") return execute(only.body, inner).catch(ignoreExpected);
+    return execute(body, inner);
+  };
+  const numbers = Array.from({ length: items }, (_, item) => item);
+  return frame.p.map(numbers, each, concurrency === undefined ? {} : { concurrency });
+}
+
+async function take(statement: StatementOf<"take">, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  if (frame.isInTake) return execute(statement.body, frame);
+  const path = pathOf(statement, frame);
+  code.report({ is: "use", kind: "take" }, p.info.id, path);
+  const place = await p.take(takenLimit);
+  const work = execute(statement.body, { ...frame, isInTake: true, place: path });
+  if (!statement.isCareless || !frame.errorEndsPlaces) return work.finally(() => p.free(place));
+  const outputs = await work;
+  p.free(place);
+  return outputs;
+}
+
+function loop({ body }: StatementOf<"loop">, frame: Frame): Promise<Output> {
+  return frame.p.loop<Output[], Output[]>([], async (earlier, p) => {
+    const suffix = `${frame.suffix}_${earlier.length}`;
+    const outputs = [...earlier, await execute(body, { ...frame, p, suffix, isInLoop: true, errorEndsPlaces: true })];
+    return outputs.length < 2 ? outputs : p.done(outputs);
+  });
+}

@@ -1,0 +1,58 @@
+/**
+ * Counts for many seeds which rules they break, and how often each verb was refused.
+ */
+import type { History } from "./history.js";
+import { verbs } from "./case.js";
+import { ruleNames, type RuleName, type Verdict } from "./judge.js";
+
+const shownSeedsMax = 8;
+
+export class Summary {
+  readonly #broken = new Map<RuleName, number[]>();
+  readonly #tries = new Map<string, { tried: number; refused: number }>();
+  #seeds = 0;
+  #brokenSeeds = 0;
+
+  get hasViolations(): boolean {
+    return this.#brokenSeeds > 0;
+  }
+
+  add(seed: number, history: History, verdict: Verdict): void {
+    this.#seeds += 1;
+    if (verdict.size > 0) this.#brokenSeeds += 1;
+    for (const rule of verdict.keys()) this.#broken.set(rule, [...(this.#broken.get(rule) ?? []), seed]);
+    for (const { verb, options, refusal } of history.all("verb")) {
+      const name = [verb, verb === "retry" && options.from && "--from", options.force && "--force"]
+        .filter(Boolean)
+        .join(" ");
+      const counts = this.#tries.get(name) ?? { tried: 0, refused: 0 };
+      this.#tries.set(name, { tried: counts.tried + 1, refused: counts.refused + (refusal ? 1 : 0) });
+    }
+  }
+
+  text(): string {
+    const ruleRows = ruleNames.map((rule) => {
+      const seeds = this.#broken.get(rule) ?? [];
+      return row(rule, seeds.length, seeds.slice(0, shownSeedsMax).join(" "));
+    });
+    const names = verbs.flatMap((verb) => [...this.#tries.keys()].filter((name) => name.split(" ")[0] === verb).sort());
+    const verbRows = names.map((name) => {
+      const { tried = 0, refused = 0 } = this.#tries.get(name) ?? {};
+      return row(name, tried, `${refused} (${Math.round((100 * refused) / tried)} %)`);
+    });
+    const total = `${this.#brokenSeeds} of ${this.#seeds} seeds break a rule`;
+    return [
+      row("rule", "seeds", "first"),
+      ...ruleRows,
+      "",
+      row("verb", "tried", "refused"),
+      ...verbRows,
+      "",
+      total,
+    ].join("\n");
+  }
+}
+
+function row(name: string, count: number | string, rest: string): string {
+  return `${name.padEnd(22)}${String(count).padStart(6)}  ${rest}`.trimEnd();
+}

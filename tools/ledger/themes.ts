@@ -1,0 +1,155 @@
+/**
+ * Each seed has a theme: a few kinds of statements and actions that it uses most. With all kinds at once, the same two features
+ * would seldom meet.
+ */
+import type { Action, Statement } from "./case.js";
+
+type Kind = Statement["kind"];
+/** Actions that follow each other. */
+export type Scene = readonly Action["do"][];
+
+export interface Theme {
+  /** A program picks one of these lists of blocks, each from the outside to the inside. */
+  readonly nestings: readonly (readonly Kind[])[];
+  /** A program picks two of these statements for the inside of its blocks. */
+  readonly leaves: readonly Kind[];
+  /** A program picks one of these as the chance that a charge has a refund. */
+  readonly undoChances: readonly number[];
+  readonly bugChance?: number;
+  /** The chance that a workflow has a concurrency or a rate. */
+  readonly limitChance?: number;
+  /** A spawn sleeps for longer than the retention before it awaits its child. */
+  readonly outwaitsRetention?: boolean;
+  /** A story begins with one of these, after its start. */
+  readonly scenes: readonly Scene[];
+}
+
+const blocks: readonly Kind[] = ["scope", "map", "map", "go", "all", "take", "loop", "try", "spawn", "since"];
+
+const anything: Theme = {
+  nestings: blocks.flatMap((outer) => [[outer], ...blocks.map((inner) => [outer, inner])]),
+  leaves: ["signal", "approval", "request", "activity", "message", "uuid", "call", "call", "charge"],
+  undoChances: [0, 0.6, 1],
+  bugChance: 0.1,
+  scenes: [
+    ["cancel"],
+    ["terminate", "reset"],
+    ["reset"],
+    ["fork"],
+    ["settle"],
+    ["crash", "retry"],
+    ["outage", "cancel"],
+  ],
+};
+
+const fanOut: Theme = {
+  nestings: [["map"], ["map"], ["map"], ["all"], ["go"], ["scope"], ["spawn"], ["map", "go"], ["scope", "map"]],
+  leaves: ["call", "call", "call", "message", "message", "activity"],
+  undoChances: [0, 0, 0.6, 1],
+  scenes: [
+    ["retry"],
+    ["retry"],
+    ["reset"],
+    ["reset"],
+    ["cancel", "reset"],
+    ["terminate", "reset"],
+    ["settle"],
+    ["retention"],
+  ],
+};
+
+const compensations: Theme = {
+  nestings: [[], [], ["scope"], ["map"], ["map", "go"], ["spawn"]],
+  leaves: ["charge", "charge", "charge", "call", "uuid"],
+  undoChances: [1],
+  scenes: [
+    ["await refund", "terminate", "retry"],
+    ["await refund", "terminate", "retry"],
+    ["await refund", "reset"],
+    ["retry", "retry"],
+    ["settle", "retry"],
+    ["reset"],
+    ["fork", "cancel"],
+    ["fork"],
+    ["restart"],
+    ["retention"],
+  ],
+};
+
+const takes: Theme = {
+  nestings: [["map", "take"], ["map", "take"], ["map", "try", "take"], ["go", "take"], ["loop", "take"], ["take"]],
+  leaves: ["charge", "activity", "sleep"],
+  undoChances: [0, 0, 0, 0.6],
+  scenes: [["retry"], ["reset"], ["fork"], ["terminate", "reset"], ["crash"]],
+};
+
+const inputs: Theme = {
+  nestings: [[], [], ["loop"], ["loop"], ["scope"], ["go"], ["map"]],
+  leaves: ["signal", "signal", "approval", "approval", "request"],
+  undoChances: [0, 0.6, 1],
+  bugChance: 0.4,
+  scenes: [
+    ["terminate", "reset"],
+    ["reset"],
+    ["reset"],
+    ["retry"],
+    ["retry", "approve"],
+    ["fork"],
+    ["outage", "tell", "reset"],
+  ],
+};
+
+const retention: Theme = {
+  nestings: [["spawn"]],
+  leaves: ["charge", "call"],
+  undoChances: [0, 1, 1],
+  outwaitsRetention: true,
+  scenes: [
+    ["retention", "retry"],
+    ["retention", "reset"],
+    ["retention", "fork"],
+  ],
+};
+
+const references: Theme = {
+  nestings: [[], ["map"], ["scope"]],
+  leaves: ["ask"],
+  undoChances: [0, 0.6],
+  scenes: [["outage", "restart desk"]],
+};
+
+const limits: Theme = {
+  nestings: [[], [], ["map"], ["spawn"]],
+  leaves: ["charge", "call", "activity"],
+  undoChances: [0, 1],
+  limitChance: 0.8,
+  scenes: [
+    ["crash", "start", "cancel"],
+    ["schedule", "reset"],
+    ["schedule", "outage"],
+    ["start", "retry"],
+    ["deploy", "start"],
+  ],
+};
+
+const changedCode: Theme = {
+  nestings: [["since"], ["loop", "since"], ["map", "since"], ["since", "scope"]],
+  leaves: ["charge", "call", "signal", "uuid", "sleep"],
+  undoChances: [0, 0.6],
+  scenes: [["deploy"], ["crash", "deploy"], ["deploy", "retry"], ["deploy", "reset"], ["deploy", "fork"]],
+};
+
+/** Each theme with the number of its tickets in the draw. */
+const shares: readonly (readonly [Theme, number])[] = [
+  [anything, 4],
+  [fanOut, 4],
+  [compensations, 4],
+  [inputs, 3],
+  [takes, 2],
+  [limits, 2],
+  [retention, 1],
+  [references, 1],
+  [changedCode, 1],
+];
+
+export const themes: readonly Theme[] = shares.flatMap(([theme, share]) => Array.from({ length: share }, () => theme));

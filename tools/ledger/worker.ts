@@ -1,0 +1,158 @@
+/**
+ * One worker of any release, with its connections to the cluster and the bank. After its death it reaches neither, although its
+ * code may continue in this process.
+ */
+import type { Clock } from "../../sdk/client.js";
+import type { StepContext } from "../../sdk/sdk.js";
+import type { TestCluster } from "../../testkit/testing.js";
+import { Random, streamSeed } from "../random.js";
+import { codecOf, type Definitions, type Sdk } from "./application.js";
+import type { Bank } from "./bank.js";
+import type { Case } from "./case.js";
+import type { History, Order, WorkerInfo } from "./history.js";
+import type { Outside } from "./statements.js";
+
+export type Fault = "dies before" | "dies after" | "loses the answer to";
+
+export interface Surroundings {
+  readonly played: Case;
+  readonly cluster: TestCluster;
+  readonly bank: Bank;
+  readonly history: History;
+}
+
+export interface Hooks {
+  readonly faultOf: (method: string, path: string) => Fault | undefined;
+  readonly onCrash: () => void;
+}
+
+/** Only the test moves time, so requests need no timeouts. */
+const patience = { timeoutMs: Infinity, attemptTimeoutMs: Infinity, pauseMs: 0, pauseMaxMs: 0 };
+const silence = { debug() {}, info() {}, warn() {}, error() {} };
+/** A run that has got an event needs fewer turns of the event loop than these to send its next request. */
+const reactionTurns = 30;
+
+export class LedgerWorker {
+  readonly info: WorkerInfo;
+  readonly #sdk: Sdk;
+  readonly #around: Surroundings;
+  readonly #hooks: Hooks;
+  readonly #life = new AbortController();
+  #slowSteps = 0;
+  #busyTurns = 0;
+
+  constructor(sdk: Sdk, info: WorkerInfo, around: Surroundings, hooks: Hooks) {
+    this.#sdk = sdk;
+    this.info = info;
+    this.#around = around;
+    this.#hooks = hooks;
+  }
+
+  get isDead(): boolean {
+    return this.#life.signal.aborted;
+  }
+
+  readonly outside: Outside = {
+    callBank: (order, step) => this.#callBank(order, step),
+    report: (report, run, path) => {
+      if (!this.isDead) this.#around.history.add({ ...report, run, path, worker: this.info });
+    },
+  };
+
+  start(definitions: Definitions): void {
+    const { cluster, played, history } = this.#around;
+    const { name } = this.info;
+    const random = new Random(streamSeed(played.seed, name));
+    const clock: Clock = { now: cluster.time.now, after: (ms, run) => this.#after(ms, run) };
+    const codec = codecOf(this.#sdk, played.program);
+    const client = this.#sdk.createClient({
+      ...codec,
+      endpoints: "http://memory",
+      fetch: (url, init) => this.#send(url, init),
+      clock,
+      retry: patience,
+      newSeed: () => random.bytes(16).toString("hex"),
+    });
+    const cache = played.program.alwaysReplays ? { cached: 0 } : {};
+    const options = { ...definitions, ...codec, ...cache, client, clock, name, logger: silence };
+    const worker = this.#sdk.worker({ ...options, guard: "off" });
+    worker.stopped.catch((error: unknown) => this.isDead || history.add({ is: "escaped", error }));
+    const running = () => this.#activeRuns(worker.running);
+    cluster.guests.add({
+      get running() {
+        return running();
+      },
+    });
+  }
+
+  kill(): void {
+    if (this.isDead) return;
+    this.#life.abort();
+    this.info.diedAtMs = this.#around.cluster.time.now();
+    this.#around.history.add({ is: "died", worker: this.info });
+  }
+
+  /**
+   * The cluster asks for this in each turn of the event loop, and moves time only at 0. A slow step needs time to pass. So while
+   * there is one, the worker counts as active only for some turns after each of its events.
+   */
+  #activeRuns(running: number): number {
+    if (this.isDead) return 0;
+    if (this.#slowSteps === 0) return running;
+    this.#busyTurns -= 1;
+    return this.#busyTurns > 0 ? running : 0;
+  }
+
+  #after(ms: number, run: () => void): () => void {
+    return this.#around.cluster.time.after(ms, () => {
+      this.#busyTurns = reactionTurns;
+      if (!this.isDead) run();
+    });
+  }
+
+  async #callBank(order: Order, { idempotencyKey, attempt, signal }: StepContext): Promise<string> {
+    if (this.isDead) return never();
+    const { bank, history } = this.#around;
+    const call = bank.call(order, idempotencyKey, attempt, this.info);
+    if (order.seconds !== undefined) await this.#takeTime(order.seconds * 1000, signal);
+    history.add({ is: "answer", call: call.index });
+    if (!call.hasFailed) return call.receipt ?? "done";
+    const message = `${order.path} ${order.fails}`;
+    if (order.fails === "declines") throw new this.#sdk.Failure(message, { code: "bank" });
+    throw Object.assign(new Error(message), { code: "bank" });
+  }
+
+  async #takeTime(ms: number, signal: StepContext["signal"]): Promise<void> {
+    this.#slowSteps += 1;
+    this.#busyTurns = reactionTurns;
+    await new Promise<void>((resolve) => {
+      this.#after(ms, resolve);
+      signal.addEventListener("abort", () => resolve());
+    });
+    this.#slowSteps -= 1;
+    signal.throwIfAborted();
+  }
+
+  async #send(url: string, init: RequestInit): Promise<Response> {
+    if (this.isDead) return never();
+    const fault = this.#hooks.faultOf(init.method ?? "GET", new URL(url).pathname);
+    if (fault === "dies before") this.#hooks.onCrash();
+    if (this.isDead) return never();
+    const signal = AbortSignal.any([this.#life.signal, ...(init.signal ? [init.signal] : [])]);
+    const sending = this.#around.cluster.fetch(url, { ...init, signal });
+    await sending.catch(() => undefined);
+    this.#busyTurns = reactionTurns;
+    if (fault === "dies after" && !this.isDead) this.#hooks.onCrash();
+    if (this.isDead) return never();
+    return fault === "loses the answer to" ? loseAnswer(await sending) : sending;
+  }
+}
+
+export async function loseAnswer(response: Response): Promise<never> {
+  await response.text();
+  throw new TypeError("fetch failed: the answer is lost");
+}
+
+function never(): Promise<never> {
+  return new Promise(() => undefined);
+}
