@@ -174,7 +174,7 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
   const { timeoutMs, priority = 0 } = options;
   const patch = isOpen("priority", Priority) && priority !== Priority ? { Priority: priority } : undefined;
   if (!isOpen("timeout", data.timeoutMs) || timeoutMs === data.timeoutMs) return patch && { patch };
-  const timed = { ...withFacts(data, { isExtended: true }), timeoutMs };
+  const timed = { ...withFacts(data, { isExtended: true }), timeoutMs, timeoutFrom: "definition" as const };
   const Add = [interruption({ id, data: { journal: [], ...timed }, startAt: data.retried?.at ?? startAt })];
   return { patch: { ...patch, Replace: [cancelSelect], Add }, data: timed };
 }

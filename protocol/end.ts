@@ -15,11 +15,12 @@ export interface End {
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
   readonly undone?: boolean;
+  readonly values?: Pick<DoneData, "unread" | "mayLackValues">;
 }
 
 export function endOf(
   run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
-  { status, result, forRetry, forTimeline, owed, undone }: End,
+  { status, result, forRetry, forTimeline, owed, undone, values }: End,
 ): DoneData {
   const ended: Omit<DoneData, "slct"> = {
     process: run.process,
@@ -31,6 +32,7 @@ export function endOf(
     ...(forRetry && { run: forRetry }),
     ...(forTimeline && { ran: forTimeline }),
     ...(undone && { undone }),
+    ...values,
     ...(owed !== undefined && { owed }),
   };
   return Object.assign({}, endedFormat, ended);

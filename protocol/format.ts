@@ -10,6 +10,7 @@
  * | 0.2.0   | 1 to 3  | `task`, `raw`, `refusedValue`, `retried`, `run`  | the marks, `kept`, `keyed`                     |
  * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
  * | 0.4.0   | 1 to 9  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
+ * | 0.5.0   | 1 to 11 | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`               |
  *
  * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too.
  * Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
@@ -19,7 +20,7 @@
 import type { Json } from "./answers.js";
 import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./format-agents.js";
 import { parseLabel, stepNameIn, caseOps } from "./operation.js";
-import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
+import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
 import type { ProcessData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
@@ -37,8 +38,8 @@ export interface Facts {
   readonly isApart?: boolean;
   /** That journal has its large values too. */
   readonly isSpilled?: boolean;
-  /** It has `minRelease`. */
-  readonly isReserved?: boolean;
+  /** As in its data. */
+  readonly minRelease?: MinRelease | undefined;
 }
 
 const layouts: Readonly<Record<Layout, Facts>> = {
@@ -48,9 +49,11 @@ const layouts: Readonly<Record<Layout, Facts>> = {
   4: { isExtended: true, isUnpinned: true },
   5: { isExtended: true, isQueued: true },
   6: { isApart: true, isSpilled: true },
-  7: { isExtended: true, isReserved: true },
-  8: { isApart: true, isSpilled: true, isReserved: true },
-  9: { isExtended: true, isUnpinned: true, isReserved: true },
+  7: { isExtended: true, minRelease: "0.4" },
+  8: { isApart: true, isSpilled: true, minRelease: "0.4" },
+  9: { isExtended: true, isUnpinned: true, minRelease: "0.4" },
+  10: { isExtended: true, minRelease: "0.5" },
+  11: { isApart: true, isSpilled: true, minRelease: "0.5" },
 };
 
 /** The member of the data that has the layout. */
@@ -62,7 +65,8 @@ export function factsOf({ slct }: Format): Facts {
 
 /** The layout for these facts. One number cannot say all of them, so the first one here wins. */
 export function formatFor(facts: Facts): Format {
-  if (facts.isReserved) return { slct: facts.isApart ? 8 : facts.isUnpinned ? 9 : 7 };
+  if (facts.minRelease === "0.5" && !facts.isUnpinned) return { slct: facts.isApart ? 11 : 10 };
+  if (facts.minRelease) return { slct: facts.isApart ? 8 : facts.isUnpinned ? 9 : 7 };
   if (facts.isSpilled) return { slct: 6 };
   if (facts.isApart) return { slct: 2 };
   if (facts.isUnpinned) return { slct: 4 };
@@ -96,20 +100,20 @@ export function isDoneData(data: unknown): data is DoneData {
 export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[] = []): RunningData {
   if (!factsOf(stored).isApart) return { journal: [], ...stored };
   const data = withSpilledValues({ ...stored, journal: stateJournal });
-  return withFacts(data, { isSpilled: false, isReserved: false });
+  return withFacts(data, { isSpilled: false, minRelease: undefined });
 }
 
 /** What `Data` has of a run that goes on. */
 export function writeRun({ journal, ...data }: RunningData): StoredData {
-  const stored = data.minRelease ? withFacts(data, { isReserved: true }) : data;
+  const stored = data.minRelease ? withFacts(data, { minRelease: data.minRelease }) : data;
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
 }
 
 /** Marks the data of a run so that workers of 0.3.0 leave it to others. Anything else stays as it is. */
 export function forNewWorkers<T>(stored: T): T {
   if (!isProcessData(stored)) return stored;
-  const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: "0.4" });
-  if (!isDoneData(stored)) return withFacts(marked(stored), { isReserved: true });
+  const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: data.minRelease ?? "0.4" });
+  if (!isDoneData(stored)) return withFacts(marked(stored), { minRelease: stored.minRelease ?? "0.4" });
   return stored.run ? { ...stored, run: marked(stored.run) } : stored;
 }
 

@@ -4,7 +4,7 @@
  * This file decides what that retry changes in the journal. sdk/interpreter/compensation.ts says how a worker goes on from there.
  */
 import { errorOf, readAs, closedChannelOf, sharedLength } from "./format.js";
-import type { Rollback } from "./rollback.js";
+import type { Rollback } from "./rewind/rollback.js";
 import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "./run.js";
 import type { RunningData, WrittenError } from "./run.js";
 
@@ -80,7 +80,7 @@ export function planCompensation(data: RunningData, done: DoneData): Rollback | 
   if (!done.owed && !isUnmarked) return undefined;
   const removed = isUnmarked ? unmarkedFailures(journal, errorIn(done)) : reopened(data).removed;
   const awaited = removed.flatMap((entry) => closedChannelOf(entry) ?? []);
-  return { journal, loops, at: journal.length, removed, awaited, calls: [] };
+  return { journal, loops, at: journal.length, removed, awaited, calls: [], unkept: [] };
 }
 
 /** The journal without the failures of its compensations, and with their marks flagged. */

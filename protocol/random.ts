@@ -72,6 +72,11 @@ export function inRound(op: string, round = 0): string {
   return round === 0 ? op : `${op} retry ${round}`;
 }
 
+/** The seed of the idempotency keys of the child that `op` starts. @param epoch that of its parent */
+export function childKeySeed(seed: string, op: string, epoch: number | undefined): string {
+  return new Random(keySeed(seed), `seed ${inRound(op, epoch)}`).hex();
+}
+
 /** The key of the child that the operation `op` starts, unless the code gives it an `id`. */
 export function childKey(seed: string, op: string, round: number | undefined): string {
   return new Random(seed, `child ${inRound(op, round)}`).hex();

@@ -11,7 +11,10 @@ import type { Json, ResultOut } from "./answers.js";
 export type ProcessData = StoredData | DoneData;
 
 /** The version of the format. format.ts says what each one means. */
-export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
+export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
+
+/** The first release whose workers may replay a run. */
+export type MinRelease = "0.4" | "0.5";
 
 export interface RunningData extends StoredInput, RunNotes {
   readonly slct: Layout;
@@ -35,8 +38,13 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly keepsDates?: true;
   /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
   readonly refusedValue?: true;
-  /** Older workers would replay it wrongly: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value. */
-  readonly minRelease?: "0.4" | undefined;
+  /**
+   * Older workers would replay it wrongly.
+   * - `0.4`: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value.
+   * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom`, or it has drawn in a later epoch.
+   */
+  readonly minRelease?: MinRelease | undefined;
+  /** Only clients of 0.4.0 write it. */
   readonly childKeys?: ChildKeys | undefined;
   /**
    * The commit was a portion of what the code did in one turn, so a replay does more than the journal has. `selects` are the
@@ -71,6 +79,8 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number | undefined;
+  /** Where that has come from. Without it, a time limit is that of the start, and a run without one has had none there. */
+  readonly timeoutFrom?: "start" | "definition" | undefined;
   /** The offset of the next value in each stream. For an open one see `offsetAfterGap` in streams.ts. */
   readonly streams?: { readonly [name: string]: number };
   /** The highest attempt in its streams. */
@@ -81,16 +91,11 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly retried?: Retried;
   /** Why a repair has ended the attempts that ran. It is there until the next commit. */
   readonly interrupted?: string;
-  /**
-   * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
-   * says of called processes that had failed whether they go on.
-   */
-  readonly gaps?: {
-    readonly at: number;
-    readonly children: { readonly [id: string]: boolean };
-    /** The version that has written the journal, if a reset or a fork has given the run another one. */
-    readonly version?: string;
-  };
+  /** A `p.defer` in an earlier epoch has no effect: it belongs to the original of a fork, or has compensated already. */
+  readonly defersFrom?: number | undefined;
+  /** The steps that the code has aborted after they had begun, unless the journal tells how they have ended. */
+  readonly aborted?: readonly AbortedStep[] | undefined;
+  readonly gaps?: Gaps;
   /** The options that its start has left to the definition. It is there until the run begins. */
   readonly defaults?: readonly ("timeout" | "priority")[] | undefined;
   /** Of a task: what its caller has computed for the limits, because a worker that has only HTTP lacks that code. */
@@ -100,6 +105,40 @@ export interface RunningData extends StoredInput, RunNotes {
   /** Workers of 0.3.0 write it in place of `queued`. */
   readonly admission?: Admission | undefined;
 }
+
+/** What a rewind leaves to the worker that continues the run. */
+export interface Gaps {
+  /** Entries from this position on may have followed from the failures that it has removed from the journal. */
+  readonly at: number;
+  /** Whether a child goes on. If not, the code starts it again. So it does with one that is missing here, and ends with its caller. */
+  readonly children: { readonly [id: string]: boolean };
+  /** The worker must look at the children that are missing in `children`, and must not simply start them again. */
+  readonly checks?: ChildChecks;
+  /** The values of the entries that the worker drops do not return to the run. */
+  readonly dropsSignals?: true;
+  /** The version that has written the journal, if a reset or a fork has given the run another one. */
+  readonly version?: string;
+}
+
+export interface ChildChecks {
+  /** The dropped children that must have ended before the run continues. */
+  readonly ending: readonly string[];
+  /** Those of them whose IDs the code needs again. */
+  readonly inTheWay: readonly string[];
+  readonly isForced?: true;
+}
+
+export interface AbortedStep {
+  readonly op: string;
+  readonly is: string;
+  /** The last entry of the journal at that time. If a rewind drops it, the step executes again. */
+  readonly after: string;
+  /** It has only one attempt. */
+  readonly once?: true;
+}
+
+/** Each commit repeats the aborted steps. A dry run says that it is not complete if a run has so many. */
+export const abortedMax = 100;
 
 export interface Queued {
   /** How often workers have put it back to wait. */
@@ -144,7 +183,7 @@ export interface Pass {
 export interface Retried {
   /** The number of retries. A fork begins with a random one. */
   readonly round: number;
-  /** The last round that asked for new idempotency keys. */
+  /** The epoch: the last round that asked for new idempotency keys. */
   readonly keys: number;
   /** The time, and the `lastAttempt` then. */
   readonly at: number;
@@ -160,7 +199,7 @@ export interface Retried {
   readonly isOwed?: true;
 }
 
-/** The children to which a retry has given other idempotency keys, by the operation that starts them. See child-keys.ts. */
+/** The children to which a retry has given other idempotency keys, by the operation that starts them. */
 export interface ChildKeys {
   readonly [op: string]: { readonly seed?: string; readonly below?: ChildKeys | undefined };
 }
@@ -230,6 +269,10 @@ export interface DoneData {
   readonly run?: StoredData & { readonly undone?: true };
   /** The same for the timeline, of a run that cannot be retried. A node that terminates an encoded run cannot decode it. */
   readonly ran?: StoredData;
+  /** Of a terminated run: the values that it had exchanged, and that its code has not got. They are as the state has had them. */
+  readonly unread?: readonly ResultOut[];
+  /** It may have had more of those. */
+  readonly mayLackValues?: true;
   /** It has compensated its work, and has kept no journal that shows this. */
   readonly undone?: true;
   /** Why it has an error although it has not failed. SDKs up to 0.2 do not write it. */
@@ -317,7 +360,20 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry = Notes & Outcome;
+export type JournalEntry = Notes & Outcome & Received & Epoch;
+
+/** A rewind with new idempotency keys begins an epoch. Random numbers and the IDs of promises depend on it. */
+export interface Epoch {
+  /** `Retried.keys` in the turn that began with this result or iteration. Absent: 0. */
+  readonly epoch?: number;
+}
+
+/** What the finished iterations of a loop have received. A rewind that drops the loop returns that to the run. */
+export interface Received {
+  readonly received?: readonly ResultOut[] | undefined;
+  /** The number of the values, if they are too large to be kept. */
+  readonly lostValues?: number | undefined;
+}
 
 /** What an entry has for the timeline. No replay depends on it. Times are unix ms, by the clock of the worker. */
 export interface Notes extends StepNotes {
@@ -335,6 +391,8 @@ export interface Notes extends StepNotes {
   /** The ID of the run that was started, and its activity if it is a task. */
   readonly child?: string;
   readonly activity?: string;
+  /** Of the mark `undo` after an interruption: whether the code has begun further work when it knew of that. */
+  readonly cleanedUp?: boolean;
   /** Of a map: how many items run at once from here on. A replay needs this. */
   readonly concurrency?: number;
   /** Of a map in an iteration that has ended. */
@@ -426,7 +484,7 @@ export type Outcome =
 export const marks = { failed: "failed", undo: "undo" } as const;
 
 /** Where a loop is. */
-export interface LoopFrame {
+export interface LoopFrame extends Received, Epoch {
   /** Number of the iteration, from 0. */
   readonly n: number;
   readonly carry: Json;
@@ -450,7 +508,9 @@ export interface LoopFrame {
 export interface FailedIteration {
   readonly frame: LoopFrame;
   readonly journal: readonly JournalEntry[];
-  /** The loops that still ran in its threads, and the processes whose results it still waited for. */
+  /** It was too large to be kept, and has had more than timers and steps that may execute again. */
+  readonly hadEffects?: true;
+  /** The loops that still ran in its threads, and the processes whose results it still waited for. Absent if it was too large. */
   readonly loops?: { readonly [op: string]: LoopFrame };
   readonly calls?: readonly string[];
   /** The operations whose errors have ended it. */

@@ -8,7 +8,9 @@ import { unpackRetries } from "./failed-steps.js";
 import { closedChannelOf, errorOf, writeStepNotes } from "./format.js";
 import { resultOwner } from "./frozen/names.js";
 import { labelOf, nameIn, stepNameIn } from "./operation.js";
-import type { Rollback } from "./rollback.js";
+import { isAwaitedIn, unfinishedIn } from "./rewind/children.js";
+import { abortedAgain } from "./rewind/dropped-work.js";
+import type { Rewind } from "./rewind/rewind.js";
 import { taskOf, taskOp } from "./run.js";
 import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "./run.js";
 import type { SettledOut } from "./runs.js";
@@ -44,12 +46,26 @@ export function openTargets({ state, space }: Seen, run: RunningData, name: stri
   return [...steps.values(), ...callsIn(run.journal, awaited, "waiting")];
 }
 
-/** What can be settled in a run that has ended: the failures that its retry removes. */
-export function failedTargets({ journal, removed }: Rollback): Target[] {
+/** What can be settled in a run that has ended: the failures that its retry removes, and the work that they have cut short. */
+export function failedTargets(plan: Rewind): Target[] {
+  const { data, journal, removed, way } = plan;
   const failures = removed.filter(errorOf);
   const steps = failures.filter(({ is }) => stepNameIn(is) !== undefined);
-  const children = failures.map((entry) => resultOwner(closedChannelOf(entry)));
-  return [...steps.map((step): Target => ({ ...step, status: "failed" })), ...callsIn(journal, children, "failed")];
+  const recorded = new Set(steps.map(({ op }) => op));
+  const aborted = abortedAgain(plan).filter(({ op }) => !recorded.has(op));
+  const failed = new Set(failures.map((entry) => resultOwner(closedChannelOf(entry))));
+  const unfinished = way === "continue" ? unfinishedIn(data.seed, journal) : [];
+  const open = unfinished.filter(({ id, isTask }) => isTask && !failed.has(id) && !isAwaitedIn(journal, id));
+  return [
+    ...steps.map((step): Target => ({ ...step, status: "failed" })),
+    ...aborted.map(({ op, is }): Target => ({ op, is, status: "cancelled" })),
+    ...callsIn(journal, [...failed], "failed"),
+    ...callsIn(
+      journal,
+      open.map(({ id }) => id),
+      "cancelled",
+    ),
+  ];
 }
 
 function callsIn(

@@ -46,8 +46,8 @@ export function firstData(
 }
 
 /** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
-export function withTimeLimit(data: RunningData, timeoutMs: number): RunningData {
-  return { ...withFacts(data, { isExtended: true }), timeoutMs };
+export function withTimeLimit(data: RunningData, timeoutMs: number, from: "start" | "definition"): RunningData {
+  return { ...withFacts(data, { isExtended: true }), timeoutMs, ...(from === "definition" && { timeoutFrom: from }) };
 }
 
 /**
@@ -90,6 +90,11 @@ export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | 
 }
 
 export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: caseOps.default }] };
+
+/** The selects with which a run continues after a rewind. @param caller as in {@link NewRun} */
+export function resumingSelects(id: string, data: RunningData, caller?: string): SelectBody[] {
+  return [startNow, interruption({ id, data, caller })];
+}
 
 /** The names of the places that a run takes for its start, and a task for a further attempt. */
 export const startPlaces = "start";

@@ -243,7 +243,11 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
     ...(step ? [step] : []),
     ...("error" in outcome ? [mark(marks.failed, step), mark(marks.undo)] : []),
   ];
-  const run = { ...without(next(data), "retries"), journal };
+  const isAbortedOnce = cancellation && step && "error" in outcome && input.retry?.attempts === 1;
+  const aborted = isAbortedOnce && {
+    aborted: [{ op: step.op, is: step.is, after: cancelSelect, once: true as const }],
+  };
+  const run = { ...without(next(data), "retries"), journal, ...aborted };
   const kept = status === "failed" ? { forRetry: run } : input.keep !== "result" && { forTimeline: run };
   return { data: endOf(data, { status, result, ...kept }) };
 }

@@ -47,7 +47,10 @@ export async function predicted<Run extends NewRun>(service: Service, run: Run):
   const isRisky = Schema === true && Limits.some(({ Full }) => Full === "replace");
   const defined = {
     ...run,
-    data: Timeout && data.defaults?.includes("timeout") ? withTimeLimit(data, Math.round(Timeout * 1000)) : data,
+    data:
+      Timeout && data.defaults?.includes("timeout")
+        ? withTimeLimit(data, Math.round(Timeout * 1000), "definition")
+        : data,
     priority: run.priority ?? Priority,
   };
   return isRisky ? defined : withNeeds(defined, needsOf(definition, (task ?? data).input));

@@ -12,7 +12,7 @@ import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import type { Request, Service } from "./service.js";
 import { cancelInSteps, terminateInSteps } from "./several-requests.js";
 import { endedError, getChannel, hasEnded, resume, unless, withRun } from "./states.js";
-import { terminationOf, unlessTooLarge } from "./termination.js";
+import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.js";
 
 interface Asked<Reason> {
   readonly reason?: Reason | undefined;
@@ -44,6 +44,8 @@ export function cancel(service: Service, id: string, { reason = null, ...asked }
 
 /** So often a termination tries to store the open waits and steps for the timeline. A busy run then ends without them. */
 const exactTriesMax = 2;
+/** It tries more often while a signal could reach the run, because a reset must return that. */
+const receivingTriesMax = 8;
 
 /** @returns false if it was terminated before. @throws `not_found`; `ended` if it has ended in another way */
 export async function terminate(service: Service, id: string, { reason, ...asked }: Asked<string>): Promise<boolean> {
@@ -53,7 +55,7 @@ export async function terminate(service: Service, id: string, { reason, ...asked
   return withRun(service, id, async (seen) => {
     const { state, status } = seen;
     if (!hasEnded(seen)) {
-      const ifVersion = tries++ < exactTriesMax ? state.Version : undefined;
+      const ifVersion = tries++ < (awaitsValue(state) ? receivingTriesMax : exactTriesMax) ? state.Version : undefined;
       return isAfter(await storeEnd(service, seen, { reason, requestId, ifVersion }), state);
     }
     if (status !== "terminated") return refuseEnded(service, seen, requestId);
@@ -71,8 +73,8 @@ async function storeEnd(
   const { ID: id } = seen.state;
   const details = (await service.holder?.(id))?.details;
   const state = details === undefined ? seen.state : { ...seen.state, LastDetails: details };
-  const { Close: open, whole, around, bare } = await terminationOf(service, { ...seen, state }, reason);
   const isExact = headers.ifVersion !== undefined;
+  const { Close: open, whole, around, bare } = await terminationOf(service, { ...seen, state }, reason, isExact);
   // Without a version, only the close of the result proves that the run has not ended by itself meanwhile.
   if (!isExact && open[0]?.Chan !== resultChannel(id)) throw service.error("version_mismatch", `${id} has changed.`);
   // A run of cluster version 2 has no `AtEnd`.

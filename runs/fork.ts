@@ -1,21 +1,26 @@
 /**
- * Makes a new run that has the beginning of another one's journal. protocol/fork.ts decides what it gets.
+ * Makes a new run that has the beginning of another one's journal. protocol/rewind/fork.ts decides what it gets.
  */
 import { endOf } from "../protocol/end.js";
 import { longFingerprint } from "../protocol/frozen/fingerprint.js";
-import { planFork, renamed } from "../protocol/fork.js";
 import { factsOf, writeRun } from "../protocol/format.js";
 import { namespaceOf } from "../protocol/frozen/names.js";
 import { typeOf } from "../protocol/names.js";
-import type { JournalEntry, RunningData } from "../protocol/run.js";
+import { forkedData, renamed } from "../protocol/rewind/fork.js";
+import type { Rewind } from "../protocol/rewind/rewind.js";
+import { risksOf } from "../protocol/rewind/risks.js";
+import type { JournalEntry, RunningData, StoredData } from "../protocol/run.js";
 import { withoutMark } from "../protocol/labels.js";
 import type { RetryOut } from "../protocol/runs.js";
-import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
 import type { Seen } from "../protocol/summary.js";
 import { requestIdFor } from "./change.js";
-import { originals, readOutline, storedLength } from "./outline.js";
+import { originals, storedLength } from "./outline.js";
 import { repairOut } from "./repair.js";
+import { droppedChildren } from "./rewind/children.js";
+import { planRewind, sketchRewind } from "./rewind/plan.js";
+import { addRun, effectsOf, newReport, type Report } from "./rewind/report.js";
+import { checkRisks } from "./rewind/rewind.js";
 import type { Service } from "./service.js";
 import { checkId, taken } from "./start.js";
 import {
@@ -52,60 +57,103 @@ const pieceLengthMax = 96 * 1024;
 export async function fork(
   service: Service,
   id: string,
-  options: ForkOptions & { readonly isDryRun?: boolean } = {},
+  options: ForkOptions = {},
 ): Promise<{ id: string; isCreated: boolean }> {
-  checkChange(service, id, "fork");
-  const { from, version, requestId } = options;
-  const key = options.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
-  const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
-  const request = longFingerprint(JSON.stringify([id, from, version]));
-  const createId = requestIdFor(`fork ${request}`, requestId);
+  const made = identityOf(service, id, options);
   return withRun(service, id, async (seen) => {
-    const { state, run, space } = seen;
-    checkReadable(service, seen);
-    checkId(service, newId);
-    if (typeOf(newId) !== typeOf(id))
-      throw service.error("bad_id", `The ID of a fork of ${id} begins with ${typeOf(id)}/.`);
-    const known = await seeRun(service, newId).catch(unless("not_found"));
-    if (known && (known.run ?? known.done)?.request !== request) throw taken(service, newId, "is not this fork");
-    if (known && !isUnfinished(known)) return { id: newId, isCreated: false };
-    if (run === undefined) throw service.error("bad_request", `${id} has kept no journal to fork: start it again.`);
-    const given = {
-      id: newId.slice(space.length),
-      from,
-      version,
-      request,
-      nowMs: service.nowMs(),
-      random: service.newSeed(),
-    };
-    const old = await readOutline(service, state, run, { from });
-    const plan = planFork(seen, { ...old, journal: old.journal.filter((entry) => !isSpillEntry(entry)) }, given);
-    if (typeof plan === "string") throw service.error("bad_request", plan);
-    if (options.isDryRun) return { id: newId, isCreated: false };
-    const data: RunningData = { ...plan, ...(plan.gaps && { gaps: { ...plan.gaps, at: storedLength(plan.journal) } }) };
-    const labels = withoutMark(state.Labels);
-    const own = {
-      id: newId,
-      data,
-      labels: Object.keys(labels).length > 0 ? labels : undefined,
-      priority: state.Priority,
-    };
-    const { ID, Selects = [], ...content } = firstState(own, await encode(service, writeRun(data)), state.Callback);
-    if (!factsOf(data).isApart) {
-      if (!(await create(service, ID, { ...content, Selects }, createId))) throw taken(service, ID, "is not this fork");
-    } else {
-      if (!known) await create(service, ID, { Data: endOf(data, unfinished), Failed: true }, createId);
-      const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, given.id));
-      await patchState(service, ID, { ...content, Lock, Add: Selects });
-    }
-    return { id: newId, isCreated: true };
+    const known = await earlierFork(service, seen, made);
+    if (known && !isUnfinished(known)) return { id: made.id, isCreated: false };
+    const plan = await sketchRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
+    const { data } = await checkedFork(service, plan, made, options);
+    await store(service, seen, { ...made, data, exists: known !== undefined }, options);
+    return { id: made.id, isCreated: true };
   });
 }
 
-/** Makes the checks of {@link fork}, and writes nothing. */
+/** Tells what {@link fork} would repeat, and writes nothing. The steps have the ID of the original. @throws as {@link fork} */
 export async function previewFork(service: Service, id: string, options: ForkOptions): Promise<RetryOut> {
-  const planned = await fork(service, id, { ...options, isDryRun: true });
-  return repairOut(planned.id, { isDryRun: true }, {});
+  const made = identityOf(service, id, options);
+  return withRun(service, id, async (seen) => {
+    const known = await earlierFork(service, seen, made);
+    if (known && !isUnfinished(known)) return repairOut(made.id, { isDryRun: true }, {});
+    const plan = await planRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
+    const { report } = await checkedFork(service, plan, made, options);
+    return repairOut(made.id, { isDryRun: true }, effectsOf(report));
+  });
+}
+
+interface Identity {
+  /** With its namespace. */
+  readonly id: string;
+  /** See {@link RunningData.request}. */
+  readonly request: string;
+}
+
+function identityOf(service: Service, id: string, { from, version, requestId, ...given }: ForkOptions): Identity {
+  checkChange(service, id, "fork");
+  const key = given.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
+  const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
+  return { id: newId, request: longFingerprint(JSON.stringify([id, from, version])) };
+}
+
+/** The run that an earlier try of this request has made. */
+async function earlierFork(service: Service, seen: Seen, { id, request }: Identity): Promise<Seen | undefined> {
+  const { ID } = seen.state;
+  checkReadable(service, seen);
+  checkId(service, id);
+  if (typeOf(id) !== typeOf(ID)) throw service.error("bad_id", `The ID of a fork of ${ID} begins with ${typeOf(ID)}/.`);
+  const known = await seeRun(service, id).catch(unless("not_found"));
+  if (known && (known.run ?? known.done)?.request !== request) throw taken(service, id, "is not this fork");
+  return known;
+}
+
+function journalOf(service: Service, { state, run }: Seen): StoredData {
+  if (run) return run;
+  throw service.error("bad_request", `${state.ID} has kept no journal to fork: start it again.`);
+}
+
+/** The children and the values of the dropped part belong to the original, and stay as they are. @throws `bad_request` */
+async function checkedFork(
+  service: Service,
+  plan: Rewind,
+  { id, request }: Identity,
+  options: ForkOptions,
+): Promise<{ readonly data: RunningData; readonly report: Report }> {
+  const data = forkedData(plan, {
+    id: id.slice(plan.seen.space.length),
+    version: options.version,
+    request,
+    nowMs: service.nowMs(),
+    random: service.newSeed(),
+    hasDefinitions: await service.has("takes"),
+  });
+  if (typeof data === "string") throw service.error("bad_request", data);
+  const report = newReport();
+  checkRisks(service, risksOf(plan), options, report);
+  const { named, inTheWay } = await droppedChildren(service, plan);
+  const dropped = { cancelled: [], ending: [], inTheWay: [], named: [...named, ...inTheWay] };
+  addRun(report, plan, { resumed: new Map(), dropped, deleted: [], values: undefined });
+  return { data: { ...data, ...(data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } }) }, report };
+}
+
+async function store(
+  service: Service,
+  seen: Seen,
+  { id, request, data, exists }: Identity & { readonly data: RunningData; readonly exists: boolean },
+  { requestId }: ForkOptions,
+): Promise<void> {
+  const { state, space } = seen;
+  const createId = requestIdFor(`fork ${request}`, requestId);
+  const labels = withoutMark(state.Labels);
+  const own = { id, data, labels: Object.keys(labels).length > 0 ? labels : undefined, priority: state.Priority };
+  const { ID, Selects = [], ...content } = firstState(own, await encode(service, writeRun(data)), state.Callback);
+  if (!factsOf(data).isApart) {
+    if (!(await create(service, ID, { ...content, Selects }, createId))) throw taken(service, ID, "is not this fork");
+    return;
+  }
+  if (!exists) await create(service, ID, { Data: endOf(data, unfinished), Failed: true }, createId);
+  const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, id.slice(space.length)));
+  await patchState(service, ID, { ...content, Lock, Add: Selects });
 }
 
 /** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */

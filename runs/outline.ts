@@ -1,7 +1,7 @@
 /**
  * Reads a journal of any size for a retry or a fork. They decide on its outline, and read again only what they must write.
  *
- * An outline is a shorter journal on which protocol/rollback.ts makes the same decision. An entry with a `stretch` has lost its
+ * An outline is a shorter journal on which protocol/rewind/rollback.ts makes the same decision. An entry with a `stretch` has lost its
  * values, and also stands for the plain entries that follow it: results of steps, and further results of the same select.
  * A retry or a fork keeps or drops a stretch as a whole.
  */
@@ -189,7 +189,7 @@ function isSelectResult(entry: JournalEntry): boolean {
 }
 
 /** What a plan reads of an entry, besides its error and whether it has a value. */
-const plannedMembers = ["op", "is", "t", "ms", "child", "activity", ...kindMembers];
+const plannedMembers = ["op", "is", "t", "ms", "child", "activity", "round", ...kindMembers];
 
 function withoutValues(entry: JournalEntry, position: number): Outlined {
   const members = Object.entries(entry).filter(([name]) => plannedMembers.includes(name));

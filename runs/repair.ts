@@ -12,7 +12,7 @@ import type { RetryOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import { isRepeated, writeChange } from "./change.js";
 import type { Service } from "./service.js";
-import { decode, encode, getChannel, unless, withRun } from "./states.js";
+import { apart, decode, encode, getChannel, unless, withRun } from "./states.js";
 
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;
@@ -31,18 +31,24 @@ export interface RewindOptions extends RepairOptions {
 }
 
 /** What a repair does. It is empty for a repeated request. */
-export type Effects = Partial<Omit<RetryOut, "ID" | "DryRun" | "Complete">>;
+export interface Effects extends Partial<Omit<RetryOut, "ID" | "DryRun" | "Complete">> {
+  /** The run has not kept all that the lists should have. */
+  readonly isCut?: boolean;
+}
 
 /** Of each list in the answer. */
 export const listedMax = 1000;
 
 export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effects: Effects): RetryOut {
-  const { Again = [], MaybeAgain = [], Owed = [], Warnings = [], ...others } = effects;
+  const { Again = [], MaybeAgain = [], Owed = [], Warnings = [], Deleted, Dropped, isCut, ...others } = effects;
+  const longest = Math.max(Again.length, MaybeAgain.length, Deleted?.length ?? 0, Dropped?.length ?? 0);
   return {
     ...{ ID, DryRun: isDryRun, Again: Again.slice(0, listedMax), MaybeAgain: MaybeAgain.slice(0, listedMax) },
     ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
-    Complete: Math.max(Again.length, MaybeAgain.length) <= listedMax,
+    Complete: !isCut && longest <= listedMax,
     ...others,
+    ...(Deleted && { Deleted: Deleted.slice(0, listedMax) }),
+    ...(Dropped && { Dropped: Dropped.slice(0, listedMax) }),
     ...(Warnings.length > 0 && { Warnings }),
   };
 }
@@ -76,6 +82,23 @@ export function withRepairedRun(
       throw error;
     });
   return withRun(service, id, tried, { holder: true });
+}
+
+/** Runs that one repair reads or changes at the same time. */
+const parallelMax = 16;
+
+/** Does the work for each item, a few at a time, and each with memory of its own. */
+export async function inGroups<Item, T>(
+  service: Service,
+  items: readonly Item[],
+  work: (own: Service, item: Item) => Promise<T>,
+): Promise<T[]> {
+  const results: T[] = [];
+  for (let at = 0; at < items.length; at += parallelMax) {
+    const some = items.slice(at, at + parallelMax);
+    results.push(...(await Promise.all(some.map((item) => apart(service, (own) => work(own, item))))));
+  }
+  return results;
 }
 
 async function readLog(service: Service, { ID, Life = 0 }: StateOut): Promise<RepairLog> {

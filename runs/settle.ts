@@ -5,24 +5,26 @@ import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../p
 import { errorOf } from "../protocol/format.js";
 import { cancelChannel, resultChannel, resultOwner } from "../protocol/frozen/names.js";
 import { stepNameIn } from "../protocol/operation.js";
-import { retriedRun } from "../protocol/owed.js";
 import type { CloseItem } from "../protocol/requests.js";
+import { abortedAgain } from "../protocol/rewind/dropped-work.js";
 import type { Completion, DoneData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { chooseTarget, failedTargets, openTargets, settledOut, withOutcome, type Target } from "../protocol/settle.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
-import { isAfter, isRepeated, requestIdFor } from "./change.js";
+import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
 import {
   amend,
   checkCluster,
   newRepair,
+  recorded,
   repairOut,
   withRepairedRun,
   type Effects,
   type RewindOptions,
 } from "./repair.js";
-import { newLists, planFor, revive } from "./retry.js";
+import { planRetry } from "./retry.js";
+import { carryOut } from "./rewind/rewind.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, hasEnded } from "./states.js";
 
@@ -48,6 +50,9 @@ export async function settle(service: Service, id: string, given: SettleOptions)
       return settleCall(service, seen, target, options);
     }
     if (done && (done.failed ?? isOwing(seen))) return settleFailed(service, seen, done, options);
+    const target = abortedTarget(seen, options.step);
+    const warning = `${id} stays cancelled. It gets the outcome when a retry of its caller lets it continue.`;
+    if (target) return keepOutcome(service, seen, { target, warning }, options);
     throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
   });
   return repairOut(id, options, effects);
@@ -123,23 +128,58 @@ function interruptedBy(service: Service, { state }: Seen, run: StoredData, targe
 async function settleFailed(service: Service, seen: Seen, done: DoneData, options: SettleOptions): Promise<Effects> {
   const { state, space } = seen;
   const { step, outcome } = options;
-  const plan = await planFor(service, seen, done);
-  if (!plan.isOwed && retriedRun(done)?.undone) {
+  const failed = await planRetry(service, seen, done, { verb: "settle" });
+  if (failed.startsOver) {
     const why = `${state.ID} has compensated its earlier steps, so it cannot continue behind ${JSON.stringify(step)}.`;
     throw service.error("bad_request", `${why} Retry it to start again.`);
   }
-  const target = chooseTarget(seen, failedTargets(plan.rollback), step);
+  const target = chooseTarget(seen, failedTargets(failed), step);
   if (typeof target === "string") throw service.error("bad_request", target);
   const Settled = settledOut(seen, target);
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const { child } = target;
   const settled = child === undefined ? undefined : { child, result: await resultOf(service, space + child, outcome) };
-  const data = settled ? plan.run.data : withOutcome(plan.run.data, target, outcome, repair.t);
-  const lists = newLists();
-  const revival = { ...options, repair, lists, settled };
-  if (!(await revive(service, seen, { ...plan, run: { ...plan.run, data } }, revival))) return {};
-  const Again = lists.Again.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op);
-  return { ...lists, Again, Settled, Warnings: [mayHaveEffect] };
+  const plan = settled ? failed : { ...failed, data: withOutcome(failed.data, target, outcome, repair.t) };
+  const other = settled || options.isForced ? undefined : abortedAgain(plan).find(({ once }) => once);
+  if (other) {
+    const warning = `${state.ID} stays failed until you settle operation ${other.op} too, or retry it with "force".`;
+    return keepOutcome(service, seen, { target, warning }, options);
+  }
+  const effects = await carryOut(service, plan, { ...options, repair, settled });
+  if (effects === undefined) return {};
+  const Again = effects.Again?.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op) ?? [];
+  return { ...effects, Again, Settled, Warnings: [mayHaveEffect, ...(effects.Warnings ?? [])] };
+}
+
+/** The step with one attempt that the cancellation of this run has aborted, if the user has named one. */
+function abortedTarget(seen: Seen, name: string): Target | undefined {
+  const steps = seen.status === "cancelled" ? (seen.run?.aborted ?? []).filter(({ once }) => once) : [];
+  const target = chooseTarget(
+    seen,
+    steps.map(({ op, is }) => ({ op, is, status: "cancelled" })),
+    name,
+  );
+  return typeof target === "string" ? undefined : target;
+}
+
+/** Stores the outcome of a step in a run that has ended. The code gets it when the run continues. */
+async function keepOutcome(
+  service: Service,
+  seen: Seen,
+  { target, warning }: { readonly target: Target; readonly warning: string },
+  options: SettleOptions,
+): Promise<Effects> {
+  const { state, done, run } = seen;
+  const effects = { Settled: settledOut(seen, target), Warnings: [mayHaveEffect, warning] };
+  if (options.isDryRun || done === undefined || run === undefined) return effects;
+  const repair = { ...newRepair(service, "settle", options), step: effects.Settled.Name };
+  const Data = await encode(service, {
+    ...done,
+    [done.run ? "run" : "ran"]: withOutcome(run, target, options.outcome, repair.t),
+  });
+  const body = await recorded(service, state, { Data, Force: true, Failed: done.failed }, repair);
+  const answer = await writeChange(service, state, body, { requestId: options.requestId, ifVersion: state.Version });
+  return isAfter(answer, state) ? effects : {};
 }
 
 async function resultOf(service: Service, task: string, outcome: Completion): Promise<CloseItem> {

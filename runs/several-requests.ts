@@ -1,7 +1,7 @@
 /**
  * The changes of a run in cluster versions 1 and 2, where each takes several requests and must survive the death of its caller.
  *
- * Delete this file with its calls when those versions are no longer supported. `repairTimer` and `terminatingReason` go with it.
+ * Delete this file with its calls when those versions are no longer supported. `repairSelect` and `terminatingReason` go with it.
  */
 import type { Json, ResultOut, StateOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/frozen/fingerprint.js";
@@ -9,9 +9,9 @@ import { resultChannel, splitId } from "../protocol/frozen/names.js";
 import { inboxChannel, ownChannels } from "../protocol/names.js";
 import { channelPath, statePath } from "../protocol/paths.js";
 import { terminatingReason } from "../protocol/pauses.js";
-import type { CaseBody, CloseItem, PatchBody } from "../protocol/requests.js";
-import { repairTimer } from "../protocol/retry.js";
-import { lettersMax } from "../protocol/run.js";
+import type { CaseBody, CloseItem, PatchBody, SelectBody } from "../protocol/requests.js";
+import { caseOps } from "../protocol/operation.js";
+import { lettersMax, repairSelect } from "../protocol/run.js";
 import { firstState, withMessage } from "../protocol/start.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";
@@ -123,6 +123,11 @@ export async function forgetInSteps(service: Service, id: string, isOver = hasEn
     return true;
   };
   return (await withRun(service, id, remove).catch(unless("not_found"))) ?? true;
+}
+
+/** If the caller dies while it holds an ended run, this timer fires, and a worker closes the result again. */
+function repairTimer(stateVersion: number, afterMs: number): SelectBody & { readonly ID: string } {
+  return { ID: `${repairSelect} ${stateVersion}`, Cases: [{ Op: caseOps.time, After: afterMs }] };
 }
 
 /** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */

@@ -89,7 +89,7 @@ function dataOf(
   const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
   const first = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
   const data = hasForm(Input) ? forNewWorkers(first) : first;
-  return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout)), ...headers };
+  return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout, "start")), ...headers };
 }
 
 /** The order of members does not count. */

@@ -1,12 +1,13 @@
 /**
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
-import type { Json, StateOut } from "../protocol/answers.js";
+import type { CaseOut, Json, StateOut } from "../protocol/answers.js";
 import { endOf, messageIn, replyChannelOf } from "../protocol/end.js";
 import { markLabel, withMark } from "../protocol/labels.js";
-import { cancelChannel, resultChannel, resultOwner } from "../protocol/frozen/names.js";
+import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../protocol/frozen/names.js";
 import { inboxChannel, isMessage, ownerOf } from "../protocol/names.js";
 import { typeOf } from "../protocol/names.js";
+import { caseOps } from "../protocol/operation.js";
 import { isOwedMark, owedAt } from "../protocol/owed.js";
 import { pageMax } from "../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../protocol/requests.js";
@@ -27,14 +28,33 @@ export interface Termination {
   readonly bare: PatchBody;
 }
 
-export async function terminationOf(service: Service, seen: Seen, reason: string | undefined): Promise<Termination> {
+/** Whether a value could leave its channel for the run at any moment. */
+export function awaitsValue({ Selects }: StateOut): boolean {
+  const isForValue = ({ Op, Chan }: CaseOut) => (Op === caseOps.recv || Op === caseOps.send) && !resultOwner(Chan);
+  return Selects.some(({ ID, Cases, Result }) => ID !== cancelSelect && !Result && Cases.some(isForValue));
+}
+
+/** @param isExact the write names the version of the state, so the run has exchanged no other values than these */
+export async function terminationOf(
+  service: Service,
+  seen: Seen,
+  reason: string | undefined,
+  isExact = true,
+): Promise<Termination> {
   const { state, run, ownId } = seen;
   const result = {
     error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
   };
   const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
   const owed = await owedIn(service, seen);
-  const end = { status: "terminated", result, owed } as const;
+  const unread = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
+  const mayLack = !isExact && awaitsValue(state) && { mayLackValues: true as const };
+  const end = {
+    status: "terminated",
+    result,
+    owed,
+    values: { ...(unread.length > 0 && { unread }), ...mayLack },
+  } as const;
   const Labels = withMark(state.Labels, owed ? "owed" : "terminated");
   const ran = run && terminatedRun(seen, run, service.nowMs());
   const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, seen, result))];
@@ -42,7 +62,11 @@ export async function terminationOf(service: Service, seen: Seen, reason: string
     Close: await stillOpen(service, closes),
     around: run && !ran ? undefined : { Labels, Data: endOf(head, end) },
     whole: ran && { Labels, Data: endOf(head, { ...end, forTimeline: ran }) },
-    bare: { Labels, Data: endOf(head, { ...end, owed: owed && { ...owed, isFinal: true } }), Journal: { Keep: 0 } },
+    bare: {
+      Labels,
+      Data: endOf(head, { ...end, values: {}, owed: owed && { ...owed, isFinal: true } }),
+      Journal: { Keep: 0 },
+    },
   };
 }
 

@@ -6,12 +6,14 @@ import type { Completion } from "../../protocol/run.js";
 import type * as repair from "../../runs/repair.js";
 import { reset } from "../../runs/reset.js";
 import { resumeRun } from "../../runs/resume.js";
+import { continueCancelled, type ChildrenOutcome, type Wanted } from "../../runs/rewind/cancelled-children.js";
 import { settle } from "../../runs/settle.js";
 import { checkChange } from "../../runs/states.js";
+import type { Codecs } from "../values/codec.js";
 import { SlctError, writeError } from "../values/errors.js";
 import { store } from "../values/json.js";
-import { serviceOf, type Access } from "./access.js";
-import type { MutationOptions } from "./request.js";
+import { accessOf, serviceOf, type Access } from "./access.js";
+import type { CallOptions, MutationOptions } from "./request.js";
 
 /** Options of `client.resumeRun`, and of the other repairs. */
 export interface RepairOptions extends MutationOptions {
@@ -84,6 +86,17 @@ export function repairCalls(access: Access) {
       return resumeRun(serviceOf(access, options), run as string, await repairOf(access, options));
     },
   };
+}
+
+export type { ChildrenOutcome };
+
+/** For a worker that completes a rewind. It has codecs of its own. */
+export function continueChildrenOf(
+  client: object,
+  wanted: Wanted,
+  { codecs, ...options }: CallOptions & { readonly codecs: Codecs },
+): Promise<ChildrenOutcome> {
+  return continueCancelled(serviceOf({ ...(accessOf(client) as Access), codecs }, options), wanted);
 }
 
 export async function repairOf(access: Access, options: RepairOptions): Promise<repair.RepairOptions> {

@@ -23,6 +23,7 @@ import { readError, writeError } from "../values/errors.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
+import { enterEpoch, newEpochNote } from "./epochs.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
@@ -226,13 +227,15 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   }
   const isLetter = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
-  const entry = Object.assign(entryOf(given, is), op === cancelSelect ? { kept: true } : {}, waitNotes(run, op));
+  const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpochNote(run) };
+  const entry = Object.assign(entryOf(given, is), notes);
   journal.push(entry);
   addLoad(run, entry);
   return give(run, entry);
 }
 
-function endStep(run: Run, entry: JournalEntry): Turn | undefined {
+function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
+  const entry = Object.assign(outcome, newEpochNote(run));
   run.retries.delete(entry.op);
   run.ended.delete(entry.op);
   run.journal.push(entry);
@@ -246,6 +249,7 @@ function endStep(run: Run, entry: JournalEntry): Turn | undefined {
 function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
+  enterEpoch(run, entry);
   if (wait) run.nowMs = Math.max(run.nowMs, wait.firedAt);
   if (op === cancelSelect) return wait && cancel(run, wait);
   if (op === startSelect) {
@@ -269,7 +273,8 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
 
 /** Nothing else runs any more. */
 function beginUndo(run: Run): Turn {
-  mark(run, marks.undo, run.wentOn.length > 0 ? { wentOn: [...run.wentOn] } : {});
+  const wentOn = run.wentOn.length > 0 && { wentOn: [...run.wentOn] };
+  mark(run, marks.undo, { ...wentOn, ...(isCancelled(run) && { cleanedUp: run.hasCleanedUp }) });
   endOperation(run, "");
   run.phase = { is: "undoing", causes: thrownBy(run) ?? [] };
   return { kind: "undo" };

@@ -209,7 +209,9 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
 function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
   const { origin, data, keeps } = run;
   const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
-  if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
+  // A retry of its caller lets a cancelled child continue.
+  const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.process.task);
+  if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
   const undone = hasUndone(run) && { undone: true as const };

@@ -18,11 +18,13 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const { journal, loops, ended } = run;
   const { received } = run.takeover;
-  const { seed, task, callers, input, none, dates, timeoutMs, retried, needs, childKeys } = run.data;
+  const { seed, task, callers, input, none, dates, timeoutMs, timeoutFrom, retried, needs, childKeys, defersFrom } =
+    run.data;
   const { isApart } = journal;
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
   const isBeyondOld = run.needsNewWorker || run.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
+  const minRelease = run.usesEpochs ? "0.5" : (run.data.minRelease ?? (isBeyondOld ? "0.4" : undefined));
   const format = formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined });
   const rest: Omit<RunningData, "slct" | "process" | "version"> = {
     seed,
@@ -33,9 +35,12 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(dates && { dates }),
     ...(keepsDates(run) && { keepsDates: true }),
     ...(run.hasRefusedValue && { refusedValue: true }),
-    ...(isBeyondOld && { minRelease: "0.4" }),
+    ...(minRelease && { minRelease }),
     ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(timeoutFrom && { timeoutFrom }),
     ...(retried && { retried }),
+    ...(defersFrom !== undefined && { defersFrom }),
+    ...(run.aborted.size > 0 && { aborted: [...run.aborted.values()] }),
     ...(run.older.length > 0 && { older: run.older }),
     ...(childKeys && { childKeys }),
     ...(needs && { needs }),

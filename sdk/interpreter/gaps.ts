@@ -1,14 +1,18 @@
 /**
- * Completes a retry: removes from the journal what followed from the failures that the client has removed.
+ * Completes a rewind: removes from the journal what followed from the failures that the client has removed.
  *
  * The code runs as a probe: without effects, and with no answer where it had failed. What it still asks for did not depend
  * on the failure, and stays. So finished work of other threads is not done again.
  */
+import type { ResultOut } from "../../protocol/answers.js";
 import { readAs } from "../../protocol/format.js";
-import { resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
-import { namesChannel, parseLabel } from "../../protocol/operation.js";
+import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
+import { caseOps, labelOf, namesChannel, parseLabel } from "../../protocol/operation.js";
 import { isOwedMark, reopened } from "../../protocol/owed.js";
-import { startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { childrenIn, type Child } from "../../protocol/rewind/children.js";
+import { inOrder, valuesIn } from "../../protocol/rewind/values.js";
+import { startSelect, type Gaps, type JournalEntry, type Received, type RunningData } from "../../protocol/run.js";
+import { callsOf } from "./operations.js";
 import { brokenBy, type Origin, type Run } from "./run.js";
 
 /**
@@ -23,45 +27,91 @@ export function withGapsOfCompensations(
   if (broken) throw broken;
   const { journal, loops, at, removed } = reopened({ ...given, journal: replayed?.journal.entries ?? given.journal });
   const steps = new Map(removed.filter((entry) => readAs(entry, "step")).map(({ op, is }) => [op, { op, is }]));
-  const data = { ...given, journal, loops, gaps: { at, children: given.gaps?.children ?? {} } };
+  const data = { ...given, journal, loops, gaps: { children: {}, ...given.gaps, at } };
   return { data, mayHaveBegun: { steps, next: [] } };
 }
 
 /**
+ * Changed code may fit only the first part of what followed the failure.
  * @param given the data with which the probe began
- * @returns the data without `gaps`, or with them and a shorter journal for another probe
+ * @returns the data with a shorter journal for another probe, or undefined if the code fits all
  * @throws SlctError if the code does not fit what was before the failure
  */
-export function closeGaps(run: Run, given: RunningData): RunningData {
-  const { gaps, ...data } = given;
-  if (gaps === undefined || run.probe === undefined) return data;
+export function withFittingJournal(run: Run, given: RunningData): RunningData | undefined {
   const broken = brokenBy(run);
-  if (broken) {
-    const at = data.journal.findIndex(({ op }) => op === broken.details["Op"]);
-    // A compensation that has finished must not run again under another operation.
-    if (at < gaps.at || data.retried?.isOwed) throw broken;
-    return { ...given, journal: data.journal.slice(0, at) };
-  }
-  const { asked, unasked, spawned } = run.probe;
-  const isAsked = (op: string) => op === startSelect || asked.has(op);
-  const stays = (entry: JournalEntry) =>
-    isOwedMark(entry) || entry.op === cancelSelect || (isAsked(entry.op) && !unasked.has(entry.op));
-  const kept = data.journal.filter((entry, at) => at < gaps.at || stays(entry));
-  const awaits = ({ op, is }: JournalEntry, id: string) => {
-    const operation = asked.get(op) ?? parseLabel(is);
-    return operation !== undefined && namesChannel(operation, resultChannel(id));
-  };
-  // Calls that ended with the process are made again, unless a recorded select has their ID.
+  if (broken === undefined) return undefined;
+  const at = given.journal.findIndex(({ op }) => op === broken.details["Op"]);
+  // A compensation that has finished must not run again under another operation.
+  if (at < (given.gaps?.at ?? Infinity) || given.retried?.isOwed) throw broken;
+  const received = withReturned(run, given, given.journal.slice(at));
+  return { ...given, journal: given.journal.slice(0, at), received };
+}
+
+/** The children that the code waits for, and about which the rewind has not decided. */
+export function wantedChildren(run: Run): Child[] {
+  const { data } = run.origin;
+  const kept = keptEntries(run);
+  const calls = new Set(callsOf(run).calls);
+  const labels = new Set(kept.map(({ is }) => is));
+  // The code may cancel a child on purpose, and then wait for its end.
+  const isCalled = (id: string) => calls.has(id) && !labels.has(labelOf({ kind: "close", chan: cancelChannel(id) }));
+  const isWanted = (id: string) => !(id in (data.gaps?.children ?? {})) && (run.bound.has(id) || isCalled(id));
+  // Workers up to 0.2 have not noted the IDs of their children.
+  const starts = kept.flatMap((entry) => {
+    const child = run.probe?.spawned.get(entry.op);
+    return child !== undefined && isWanted(child) && !isAwaited(run, kept, child) ? { ...entry, child } : [];
+  });
+  return childrenIn(data.seed, starts);
+}
+
+/**
+ * @param run a probe that fits its journal
+ * @param decided whether each of the {@link wantedChildren} goes on
+ * @returns the data without `gaps`
+ */
+export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData {
+  const { gaps, ...data } = run.origin.data;
+  if (gaps === undefined || run.probe === undefined) return data;
+  const { asked, spawned } = run.probe;
+  const kept = keptEntries(run);
+  const stays = new Set(kept);
+  // A call that has ended with its caller is made again, unless a recorded select has its ID.
   const isLost = (id: string | undefined) =>
-    id !== undefined && !(gaps.children[id] ?? !run.bound.has(id)) && !kept.some((entry) => awaits(entry, id));
-  const loops = Object.entries(data.loops ?? {}).filter(([op]) => isAsked(op));
-  const received = data.received?.filter(({ Op, Select }) => Op === 1 || isAsked(Select));
+    id !== undefined && !(decided[id] ?? gaps.children[id] ?? !run.bound.has(id)) && !isAwaited(run, kept, id);
+  const loops = Object.entries(data.loops ?? {});
+  const dropped = data.journal.filter((entry) => !stays.has(entry));
+  const ended = loops.flatMap(([op, frame]) => (asked.has(op) ? [] : frame));
+  const received = withReturned(run, run.origin.data, dropped, ended);
   return {
     ...data,
-    ...(received && { received }),
+    // Another send at that place has another value.
+    received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
     // A reset has freed the places of the state.
     ...(data.takes && { takes: undefined }),
     journal: kept.filter(({ op }) => !isLost(spawned.get(op))),
-    loops: Object.fromEntries(loops),
+    loops: Object.fromEntries(loops.filter(([op]) => asked.has(op))),
   };
+}
+
+function keptEntries({ origin: { data }, probe }: Run): JournalEntry[] {
+  const isAsked = (op: string) => (op === startSelect || probe?.asked.has(op)) && !probe?.unasked.has(op);
+  const stays = (entry: JournalEntry) => isOwedMark(entry) || entry.op === cancelSelect || isAsked(entry.op);
+  return data.journal.filter((entry, at) => at < (data.gaps?.at ?? Infinity) || stays(entry));
+}
+
+function isAwaited({ probe }: Run, entries: readonly JournalEntry[], id: string): boolean {
+  return entries.some(({ op, is }) => {
+    const operation = probe?.asked.get(op) ?? parseLabel(is);
+    return operation !== undefined && namesChannel(operation, resultChannel(id));
+  });
+}
+
+/** The values that the code has still to get, with those of the entries and loops that are dropped. */
+function withReturned(
+  { origin }: Run,
+  { gaps, received = [] }: RunningData,
+  entries: readonly JournalEntry[],
+  loops: readonly Received[] = [],
+): readonly ResultOut[] {
+  return gaps?.dropsSignals ? received : inOrder([...valuesIn(origin.id, entries, loops).returned, ...received]);
 }

@@ -1,11 +1,14 @@
 /**
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
+import { readAs } from "../../protocol/format.js";
 import { isPromiseOf, ownChannels } from "../../protocol/names.js";
+import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
+import { turnEpochNote } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope } from "./operations.js";
-import { isCancelled, isDroppedByFailure, type Run } from "./run.js";
+import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 import { forgetOlderWays } from "./since.js";
 import { notePast, nowNotes, spanNotes } from "./notes.js";
@@ -31,15 +34,19 @@ export function resumeLoop({ loops, vars }: Run, { op }: Named): void {
 }
 
 /** Records with what iteration `n` begins. */
-export function keepCarry(run: Run, { op, thread }: Named, n: number, { value: carry, ...notes }: Stored): void {
+export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: number, stored: Stored): void {
+  const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
-  const { t, spared }: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
+  const { t, spared, received, lostValues }: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
   run.loops.set(op, {
     n,
     carry,
     ...notes,
     ...vars,
+    ...turnEpochNote(run, scope),
+    ...(received && { received }),
+    ...(lostValues !== undefined && { lostValues }),
     ...(spared && { spared }),
     ...(t !== undefined && { t }),
     ...(thread.cancellation.reason && { cancelled }),
@@ -50,15 +57,19 @@ export function keepCarry(run: Run, { op, thread }: Named, n: number, { value: c
 export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: LoopFrame; iteration: Scope } {
   const frame = run.loops.get(op) as LoopFrame;
   scope.loop = op;
-  return { frame, iteration: newScope(`${op}@${frame.n}`, scope.thread, scope) };
+  const iteration = newScope(`${op}@${frame.n}`, scope.thread, scope);
+  iteration.begun = { results: run.results, epoch: frame.epoch ?? 0 };
+  return { frame, iteration };
 }
 
 /** Drops all records of an iteration. Promises and processes that `next` knows by their IDs keep their channels. */
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
   const frame = run.loops.get(loop);
-  const { dropped, spared } = dropIteration(run, iteration, { next, earlier: frame?.spared });
-  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }));
+  const { dropped, spared, values } = dropIteration(run, iteration, { next, earlier: frame?.spared });
+  const received = frame && values && { received: undefined, ...withValues(frame, values) };
+  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }, received));
+  forgetAborted(run, iteration);
   forgetOlderWays(run, loop);
   notePast(run, dropped);
   forgetMaps(run, iteration);
@@ -68,9 +79,15 @@ function forgetMaps({ maps }: Run, { path }: Scope): void {
   for (const op of maps.keys()) if (op.startsWith(`${path}.`)) maps.delete(op);
 }
 
+function forgetAborted({ aborted }: Run, { path }: Scope): void {
+  for (const op of aborted.keys()) if (op.startsWith(`${path}.`)) aborted.delete(op);
+}
+
 interface Remains {
   readonly dropped: readonly JournalEntry[];
   readonly spared: LoopFrame["spared"];
+  /** What the iteration has received. Undefined for an object, which is never rewound. */
+  readonly values: Values | undefined;
 }
 
 function dropIteration(
@@ -81,9 +98,15 @@ function dropIteration(
   const inside = `${iteration.path}.`;
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...earlier, ...madeIn(run, inside)]), next);
+  const inner = [...run.loops].flatMap(([op, frame]) => (op.startsWith(inside) ? frame : []));
   for (const map of [run.used, run.stopped, run.loops, run.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
-  return { dropped: run.journal.drop(iteration.path), spared };
+  const dropped = run.journal.drop(iteration.path);
+  return {
+    dropped,
+    spared,
+    values: isBuiltIn(run.origin.process) ? undefined : valuesIn(run.origin.id, dropped, inner),
+  };
 }
 
 /** IDs of the children and promises of the operations with this prefix, and those that their loops have spared. */
@@ -111,23 +134,30 @@ type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonl
 
 /** One entry takes the place of the loop. */
 export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, end: LoopEnd): void {
-  const last = "error" in end &&
-    (!isCancelled(run) || run.slot) && { last: failedIteration(run, op, iteration, end.causes) };
-  const head = { op, is, ...spanNotes(run, run.loops.get(op)?.t) };
+  // A retry of its caller lets a cancelled child continue.
+  const mayContinue = !isCancelled(run) || run.slot !== undefined || run.data.parent !== undefined;
+  const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
+  const frame = run.loops.get(op);
+  const head = { op, is, ...spanNotes(run, frame?.t), ...turnEpochNote(run, iteration) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
-  const earlier = run.loops.get(op)?.spared;
+  const earlier = frame?.spared;
   // A retry of a failed loop begins with the same carry.
-  const { dropped, spared } = dropIteration(run, iteration, { next: "value" in end ? end.value : earlier, earlier });
+  const { dropped, spared, values } = dropIteration(run, iteration, {
+    next: "value" in end ? end.value : earlier,
+    earlier,
+  });
   if (!last || last.last.journal.length === 0) {
     notePast(run, dropped);
     forgetMaps(run, iteration);
   }
   // A retry goes back into the iteration that has failed.
   if (!last) forgetOlderWays(run, op);
+  if (!last) forgetAborted(run, iteration);
   run.loops.delete(op);
   leaveLoop(iteration.parent as Scope);
   run.journal.push({
     ...entry,
+    ...(!last && values && withValues(frame ?? {}, values)),
     ...(spared && iteration.parent?.inLoop && { spared }),
     ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }),
   });
@@ -143,7 +173,15 @@ function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readon
   const causes = thrown.length > 0 && { causes: thrown };
   const { effects } = run.unstored;
   const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));
-  if (JSON.stringify(journal).length > lastMax) return { frame, journal: [], ...causes };
   const loops = Object.fromEntries([...run.loops].filter(([op]) => op.startsWith(inside)));
-  return { frame, journal, loops, ...callsOf(run, inside), ...causes };
+  if (JSON.stringify(journal).length <= lastMax) return { frame, journal, loops, ...callsOf(run, inside), ...causes };
+  const { returned, lost } = valuesIn(run.origin.id, journal, Object.values(loops));
+  const received = withValues(frame, { returned: [], dropped: [], lost: lost + returned.length });
+  const hadEffects = journal.some((entry) => readAs(entry, "effect", "loop") ?? exchangeIn(entry));
+  return {
+    frame: { ...frame, received: undefined, ...received },
+    journal: [],
+    ...(hadEffects && { hadEffects }),
+    ...causes,
+  };
 }

@@ -2,17 +2,17 @@
  * What a run notes for its timeline: times, workers, failed attempts, and what its journal drops.
  *
  * The notes travel in the commits that happen anyway, and a replay needs none of them. With
- * `keep: "result"` a run keeps only its parent, the names of its inboxes, the steps that run, and when some selects began.
+ * `keep: "result"` a run keeps only its parent, its children, the names of its inboxes, the steps that run, and when some selects began.
  */
 import { hiddenSignalsOf } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import { storedPast, withPast } from "../../protocol/past.js";
 import { present } from "../../protocol/frozen/present.js";
-import { begunMax, taskOf } from "../../protocol/run.js";
+import { abortedMax, begunMax, taskOf } from "../../protocol/run.js";
 import { attemptsMade, type TryNotes } from "../../protocol/attempts.js";
 import { hasFrames, withoutTrace } from "../../protocol/trace.js";
 import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../protocol/run.js";
-import type { Open, OpenStep } from "./open.js";
+import { isAtMostOnce, type Open, type OpenStep } from "./open.js";
 import { isOver, type Effect, type Run } from "./run.js";
 import { hasEnded } from "./scope.js";
 import { selectsMax } from "./selects.js";
@@ -61,8 +61,8 @@ export function noteInbox(run: Run, chan: string, name: string): void {
     run.names = [...(run.names ?? []).filter((one) => one !== name), name].slice(-namesMax);
 }
 
-export function effectNotes(run: Run, effect: Effect): Notes | undefined {
-  if (isOff(run) || effect.kind !== "spawn") return undefined;
+export function effectNotes(effect: Effect): Notes | undefined {
+  if (effect.kind !== "spawn") return undefined;
   const activity = taskOf(effect.spawn.data)?.activity;
   return { child: effect.spawn.id, ...(activity !== undefined && { activity }) };
 }
@@ -140,6 +140,15 @@ function mapNotes({ maps, clockMs, data }: Run): RunNotes["maps"] {
 export function noteLeft(run: Run, { kind, op, is }: Open): void {
   const notes = kind === "select" && run.registered.has(op) ? spanNotes(run, run.since.get(op)) : {};
   if (notes.t !== undefined) notePast(run, [{ op, is, left: true, ...notes }]);
+}
+
+/** A rewind must know that this step may have had its effect, even if it never gets an entry. An object is never rewound. */
+export function noteAborted(run: Run, step: OpenStep): void {
+  const { op, is, state } = step;
+  const { aborted, retries, ended, origin, journal } = run;
+  const wasStored = retries.has(op) || ended.has(op) || origin.data.begun?.some((one) => one.op === op);
+  if (run.isReplay || origin.process.eager || aborted.size >= abortedMax || !(state === "running" || wasStored)) return;
+  aborted.set(op, { op, is, after: journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
 }
 
 /** To be called when a commit is stored. */

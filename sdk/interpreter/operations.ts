@@ -7,7 +7,7 @@
 import { readAs } from "../../protocol/format.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
-import { labelOf, onlyReceive, parseLabel, type Operation } from "../../protocol/operation.js";
+import { caseOps, labelOf, onlyReceive, parseLabel, type Operation } from "../../protocol/operation.js";
 import { letterOf, retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { shortError } from "../../protocol/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
@@ -19,7 +19,7 @@ import { addLoad, makeRoom } from "./portions.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
-import { effectNotes, noteLeft, noteOpen, nowNotes } from "./notes.js";
+import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
 export interface Mismatch {
@@ -57,9 +57,18 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
   // Corrected code of a compensation may ask for more than it did before it failed. Later ones have those numbers.
   if (run.slot?.counts?.[scope.path] === scope.count) scope.count += run.slot.number * opsOfSlot;
   const op = nextOp(scope);
+  if (isCleanup(run, scope.thread, operation)) run.hasCleanedUp = true;
   run.slot?.asked.push(op);
   run.probe?.asked.set(op, operation);
   return { op, is, thread: scope.thread };
+}
+
+/** Whether a `catch` or a `finally` asks for work after the interruption of the run. */
+function isCleanup({ main }: Run, thread: Thread, operation: Operation): boolean {
+  const { cancellation } = thread;
+  if (!main.thread.cancellation.reason || !cancellation.reason || cancellation.isUntold(thread)) return false;
+  if (operation.kind === "select") return operation.cases.some(({ Op }) => Op === caseOps.send);
+  return operation.kind === "step" || operation.kind === "spawn" || operation.kind === "scope";
 }
 
 /** @param given see `given` of {@link JournalEntry} */
@@ -134,7 +143,7 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
   run.unstored.effects.set(op, effect);
   // A message is two states, and its select has the input again.
   addLoad(run, effect.kind === "spawn" && effect.spawn.to ? [entry, effect, effect] : [entry, effect], true);
-  return Object.assign(entry, effectNotes(run, effect));
+  return Object.assign(entry, effectNotes(effect));
 }
 
 /** The operation has made a promise or started a process. In a loop its channels are given up with the iteration. */
@@ -321,7 +330,10 @@ export function leave(run: Run, open: Open): void {
 
 /** No further attempt of the step begins. */
 function abortStep(run: Run, step: OpenStep, error: Error): void {
-  if (step.aborted === undefined) run.open.aborted.push(step);
+  if (step.aborted === undefined) {
+    run.open.aborted.push(step);
+    noteAborted(run, step);
+  }
   step.aborted ??= error;
   if (step.state !== "sleeping") return;
   withdraw(run, step.op);

@@ -79,13 +79,14 @@ function portionOf(run: Run): Portion {
   const received = [...run.takeover.received, ...unreadOf(run)];
   const partial = { selects: [...registered.keys()] };
   const { takes } = run.stored.data;
+  const data = dataOf(run, []);
   return {
     data: {
-      ...dataOf(run, []),
+      ...data,
       ...(takes && { takes }),
       ...(received.length > 0 && { received }),
       partial,
-      minRelease: "0.4",
+      minRelease: data.minRelease ?? "0.4",
     },
     registered: new Map(registered),
     begun: [...open.atMostOnce]

@@ -11,6 +11,7 @@ import type { Operation } from "../../protocol/operation.js";
 import type { CaseBody, CloseItem, MakeBody } from "../../protocol/requests.js";
 import { sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
 import type {
+  AbortedStep,
   Begun,
   LeaseStep,
   Owed,
@@ -56,6 +57,9 @@ export interface Run {
   arrived: ReadonlySet<string>;
   /** Time of the last result that the code has got. */
   nowMs: number;
+  /** How many results the code has got, and the epoch of the last one: see epochs.ts. */
+  results: number;
+  epoch: number;
 
   readonly main: Scope;
   /** Operations that have no answer yet. */
@@ -64,6 +68,12 @@ export interface Run {
   isWide: boolean;
   /** See {@link RunningData.minRelease}. */
   needsNewWorker: boolean;
+  /** It has drawn a random number, or made a promise, in a later epoch. */
+  usesEpochs: boolean;
+  /** See {@link RunningData.aborted}. By operation. */
+  readonly aborted: Map<string, AbortedStep>;
+  /** The code has begun work after it was told of the interruption of the run. */
+  hasCleanedUp: boolean;
   /** Operations of threads that have stopped. Only the journal of a worker that let them go on has their answers. */
   readonly stopped: Map<string, Open>;
   /** IDs of called processes that are cancelled when their caller or its iteration ends, with the operation of the call. */
@@ -329,10 +339,15 @@ export function newRun(origin: Origin): Run {
     agenda: [{ kind: "replay", at: 0 }],
     arrived: new Set(),
     nowMs: 0,
+    results: 0,
+    epoch: 0,
     main: newScope("", new Cancellation().newThread()),
     open: new OpenOperations(),
     isWide: false,
     needsNewWorker: data.minRelease !== undefined,
+    usesEpochs: false,
+    aborted: new Map(data.aborted?.map((step) => [step.op, step])),
+    hasCleanedUp: false,
     stopped: new Map(),
     bound: new Map(),
     used: new Map(),

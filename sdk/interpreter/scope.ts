@@ -25,6 +25,8 @@ export interface Scope {
   isPart?: true;
   /** It numbers the items of a `p.map`. */
   isMap?: true;
+  /** Of an iteration: the number of results that the code had got when it began, and the epoch of that turn. */
+  begun?: { readonly results: number; readonly epoch: number };
 }
 
 /** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */

@@ -122,6 +122,7 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const step = run.open.get(op);
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
+  if (!isAtMostOnce(step) || isCertain(result)) run.aborted.delete(op);
   if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes) };
   const { thrown, error = writeError(thrown), details, next } = result;
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
@@ -142,6 +143,13 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   run.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.turns, dueAt });
   run.unstored.hasOther = true;
   return undefined;
+}
+
+/** Whether the end of an aborted attempt tells what has come of it: it has a result, or the step has failed on purpose. */
+function isCertain(result: StepResult): boolean {
+  if ("value" in result) return true;
+  const { thrown } = result;
+  return thrown instanceof Failure && !thrown.maybeDone && thrown.code !== "cancelled";
 }
 
 /** Whether the step has another attempt after this error. */

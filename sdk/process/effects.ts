@@ -2,7 +2,7 @@
  * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
  * take effect when the process is put back.
  */
-import { bind, isInPart, newScope, spawnsOf, use, type Effect, type Scope } from "../interpreter/for-code.js";
+import { bind, isInPart, newScope, spawnsOf, use, useEpoch, type Effect, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import * as cases from "../values/cases.js";
 import type { Case } from "../values/cases.js";
@@ -10,7 +10,6 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
-import { usualKeySeed } from "../../protocol/child-keys.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
@@ -24,7 +23,7 @@ import type { AnyProcess } from "./definition.js";
 import type { Instance } from "./instance.js";
 import { deadlockWarning } from "./limits.js";
 import { spawnKinds } from "./options.js";
-import { childKey, inRound, Random } from "../../protocol/random.js";
+import { childKey, childKeySeed, inRound, Random } from "../../protocol/random.js";
 import { awaitable } from "./waiting.js";
 
 type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
@@ -47,7 +46,7 @@ function begin<Input, Output>(
   const prefix = key === undefined ? undefined : process.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? childKey(seed, op, round), before);
-  const keysOf = (op: string) => childKeys?.[op]?.seed ?? keys ?? usualKeySeed(run.data, op);
+  const keysOf = (op: string) => childKeys?.[op]?.seed ?? keys ?? childKeySeed(seed, op, retried?.keys);
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.
@@ -143,7 +142,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
     close: (chan, value) => close(scope, instance, chan, value),
     promise: () => {
       const { op } = instance.name(scope, { kind: "promise" });
-      const promise = promiseId(id, run.data.seed, op);
+      const promise = promiseId(id, run.data.seed, op, useEpoch(run, scope));
       use(run, scope, op, promise);
       return awaiting(scope, instance, promise);
     },
@@ -154,8 +153,8 @@ export function channels(scope: Scope, instance: Instance): Channels {
 }
 
 /** The ID of the promise that operation `op` of the process `id` makes. */
-export function promiseId(id: string, seed: string, op: string): string {
-  return promiseChannel(id, op, secret(seed, "promise", op));
+export function promiseId(id: string, seed: string, op: string, epoch = 0): string {
+  return promiseChannel(id, op, secret(seed, "promise", inRound(op, epoch)));
 }
 
 /** A name that only those can guess who know the seed. */

@@ -27,7 +27,8 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
   const wait = waitOfLoop(run, loop);
   if (wait?.untilCancelled) await instance.wait(wait);
   else if (wait) return valueOf(await instance.wait(wait)) as R;
-  const keep = (n: number, carry: unknown) => keepCarry(run, loop, n, values.stored(carry, "the carry of a loop"));
+  const keep = (n: number, carry: unknown) =>
+    keepCarry(run, scope, loop, n, values.stored(carry, "the carry of a loop"));
   if (run.loops.has(loop.op)) resumeLoop(run, loop);
   else keep(0, first);
   for (;;) {

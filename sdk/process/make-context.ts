@@ -5,6 +5,7 @@ import {
   beginPart,
   endOperation,
   endScope,
+  epochOf,
   hasChangesOf,
   isWaiting,
   lastOp,
@@ -15,13 +16,14 @@ import {
   step,
   takesNewWay,
   tell,
+  useEpoch,
   type Cancellation,
   type Scope,
 } from "../interpreter/for-code.js";
 import { readAs } from "../../protocol/format.js";
 import { labelOf } from "../../protocol/operation.js";
 import { startSelect } from "../../protocol/run.js";
-import { Random } from "../../protocol/random.js";
+import { inRound, Random } from "../../protocol/random.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
@@ -59,6 +61,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
       instance.turns.admit("p.defer");
       if (scope.inLoop)
         throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
+      if (epochOf(run, scope) < (run.data.defersFrom ?? 0)) return;
       instance.compensations.push({ undo, scope });
       step(run, { kind: "deferred" });
     },
@@ -173,10 +176,13 @@ function check({ settings }: Instance, what: string, options: unknown, kinds: Ki
 }
 
 function chance(scope: Scope, instance: Instance): Pick<ProcessContext, "random" | "uuid"> {
-  let stream: Random | undefined;
+  const streams = new Map<number, Random>();
   const draw = (label: string) => {
     instance.turns.admit(label);
-    return (stream ??= new Random(instance.run.data.seed, scope.path));
+    const epoch = useEpoch(instance.run, scope);
+    const stream = streams.get(epoch) ?? new Random(instance.run.data.seed, inRound(scope.path, epoch));
+    streams.set(epoch, stream);
+    return stream;
   };
   return { random: () => draw("p.random").next(), uuid: () => draw("p.uuid").uuid() };
 }

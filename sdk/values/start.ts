@@ -131,7 +131,9 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
   const own = lacksDefinition(ref) ? withDefaults(data, { timeout, priority }) : data;
-  const limited = isLimit(timeout) ? withTimeLimit(own, durationMs(timeout)) : own;
+  const from = options.timeout === undefined ? "definition" : "start";
+  const unlimited = from === "start" ? { ...own, timeoutFrom: "start" as const } : own;
+  const limited = isLimit(timeout) ? withTimeLimit(own, durationMs(timeout), from) : unlimited;
   const time = startAt !== undefined && { startAt: instant(startAt) };
   return {
     id,

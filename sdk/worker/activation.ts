@@ -54,9 +54,10 @@ import { firstLineOf } from "../session/returns.js";
 import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { Notices } from "./notices.js";
-import { endedAgain, leftFor, completeRetry, open } from "./opening.js";
+import { endedAgain, leftFor, open } from "./opening.js";
 import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
+import { completeRewind } from "./rewinding.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
 
@@ -74,7 +75,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
     );
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
-  if (data.gaps) return holder.store(await completeRetry(state, data, holder, runtime));
+  if (data.gaps) return holder.store(await completeRewind(state, data, holder, runtime));
   const admitted = await admission(state, data, holder, runtime);
   if (admitted === undefined) return;
   const life = `${state.CreatedAt} ${data.seed}`;

@@ -1,37 +1,18 @@
 /**
  * Finds the code for a stored process, and restores the process from its journal.
  */
-import {
-  closeGaps,
-  isBuiltIn,
-  mayHaveBegun,
-  withGapsOfCompensations,
-  withOlderWays,
-  withoutSpill,
-  type Run,
-} from "../interpreter/for-worker.js";
-import type { SelectOut, StateOut } from "../../protocol/answers.js";
+import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
+import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { write } from "../values/coding.js";
 import { SlctError, unless } from "../values/errors.js";
-import { cancelChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
-import { isEndChannel, ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
-import {
-  callerEndedReason,
-  repairSelect,
-  returnedIn,
-  taskOf,
-  type DoneData,
-  type RunningData,
-  type StoredData,
-} from "../../protocol/run.js";
-import { startNow } from "../../protocol/start.js";
-import { rewritten, withJournal } from "../values/stored.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
+import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
+import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../protocol/run.js";
+import { withJournal } from "../values/stored.js";
 import { Runner } from "../process/runner.js";
-import { isOwedMark } from "../../protocol/owed.js";
 import type { Settings } from "../process/settings.js";
 import type { Holder } from "./holder.js";
-import type { Patch } from "../session/types.js";
 import { readJournal } from "./journals.js";
 import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";
@@ -45,7 +26,7 @@ import { isServed } from "../../protocol/serves.js";
 const deploymentMs = 5 * 60_000;
 
 export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
-  const options = await optionsOf(state, data, holder, runtime);
+  const options = await settingsFor(state, data, holder, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
   if (options.process.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
   runner.close();
@@ -72,46 +53,6 @@ export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Ru
   return new SlctError(code, `the run cannot move to version ${process.version}: ${why}`, { details: error.details });
 }
 
-/** The put-back that completes a retry. The process gets its results again: the start, and perhaps a cancellation. */
-export async function completeRetry(
-  state: StateOut,
-  data: StoredData,
-  holder: Holder,
-  runtime: Runtime,
-): Promise<Patch> {
-  const options = await optionsOf(state, data, holder, runtime);
-  const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
-  // The token may not cover the caller of a task, so the end of that caller becomes a plain cancellation.
-  const ownCases = ({ ID, Cases }: SelectOut) => ({ ID, Cases: Cases.filter(({ Chan }) => !isEndChannel(Chan)) });
-  const Add = [startNow, ...ended.map(ownCases)];
-  const hasLostCaller = ended.some(({ Result }) => isEndChannel(Result?.Chan));
-  const Close = [{ Chan: cancelChannel(state.ID), Value: callerEndedReason, IfOpen: true }];
-  const closed = await withoutGaps(options);
-  return {
-    ...(await rewritten(closed, options.data.journal, runtime.codingFor(holder))),
-    Add,
-    ...(hasLostCaller && { Close }),
-  };
-}
-
-/** The data with which a run continues after a retry, a reset or a fork. @throws SlctError if the code does not fit */
-export async function withoutGaps(options: Settings): Promise<RunningData> {
-  const probe = async (data: RunningData, mayHaveBegun = options.mayHaveBegun) => {
-    const runner = await Runner.open({ ...options, data, mayHaveBegun, isProbe: true });
-    runner.close();
-    return runner.run;
-  };
-  const given = options.data;
-  const owed =
-    given.retried?.isOwed &&
-    withGapsOfCompensations(given, given.journal.some(isOwedMark) ? undefined : await probe(given));
-  for (let data = owed?.data ?? given; ;) {
-    const probed = await probe(data, owed?.mayHaveBegun);
-    data = closeGaps(probed, data);
-    if (data.gaps === undefined) return withOlderWays(probed, data);
-  }
-}
-
 /** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
 export async function endedAgain(state: StateOut, data: DoneData, holder: Holder, runtime: Runtime) {
   const { client } = holder;
@@ -123,7 +64,12 @@ export async function endedAgain(state: StateOut, data: DoneData, holder: Holder
   return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
 
-async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Settings> {
+export async function settingsFor(
+  state: StateOut,
+  data: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<Settings> {
   const { client } = holder;
   const read = client && (() => readJournal(state, client, holder.signal));
   const found = runtime.registry.find(await withJournal(data, runtime.codingFor(holder), read));

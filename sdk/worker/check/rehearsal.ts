@@ -4,8 +4,10 @@
 import type { StateOut } from "../../../protocol/answers.js";
 import { errorOf, isOperation, readAs } from "../../../protocol/format.js";
 import { stepNameIn } from "../../../protocol/operation.js";
-import { planRetry, retriedData } from "../../../protocol/retry.js";
+import { rewoundData } from "../../../protocol/rewind/data.js";
+import { rewind } from "../../../protocol/rewind/rewind.js";
 import { readRetrySelect, type DoneData, type RunningData } from "../../../protocol/run.js";
+import { see } from "../../../protocol/summary.js";
 import {
   brokenBy,
   firstStepOf,
@@ -19,8 +21,9 @@ import { Runner } from "../../process/runner.js";
 import type { Settings } from "../../process/settings.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
-import { originOf, withoutGaps } from "../opening.js";
+import { originOf } from "../opening.js";
 import type { Found } from "../registry.js";
+import { probe } from "../rewinding.js";
 import type { Problem } from "./report.js";
 
 /** A run with the code that a worker would choose for it. The results of its state are decoded. */
@@ -35,7 +38,7 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
   const { state, found } = rehearsal;
   const { gaps, queued, admission, partial } = found.data;
   // Its selects are not those of its code.
-  if (gaps) return void (await withoutGaps(settingsOf(withoutSelects(rehearsal))));
+  if (gaps) return void (await probe(settingsOf(withoutSelects(rehearsal))));
   if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal)))).close();
   const isRepeated = (state.Attempt ?? 1) > 1;
   let runner = await replayed(isRepeated ? settingsOfRepeated(rehearsal) : settingsOf(rehearsal));
@@ -73,7 +76,7 @@ export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem |
 /** @param failed the steps that the retry repeats with their idempotency keys. @throws what breaks it */
 export async function rehearseRetry(rehearsal: Rehearsal, failed: Retry["failed"]): Promise<undefined> {
   const steps = new Map(failed.map((step) => [step.op, step]));
-  await withoutGaps({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: { steps, next: [] } });
+  await probe({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: { steps, next: [] } });
 }
 
 interface Retry {
@@ -82,13 +85,15 @@ interface Retry {
 }
 
 /** A failed run as a retry would store it. Undefined if it cannot be retried with any code. */
-export function retryOf(id: string, done: DoneData, data: RunningData): Retry | undefined {
+export function retryOf(state: StateOut, done: DoneData, data: RunningData): Retry | undefined {
   const { result, run, owed } = done;
   if (!("error" in result) || (run === undefined && (!owed || owed.isFinal))) return undefined;
-  const plan = planRetry({ id, data, done, error: result.error, undone: run?.undone }, undefined);
-  if (plan === undefined) return undefined;
-  const failed = run?.undone ? [] : plan.rollback.removed.filter((entry) => readAs(entry, "step") && errorOf(entry));
-  return { data: retriedData(plan, {}, { nowMs: 0, newSeed: () => data.seed }), failed };
+  const seen = see(state, done);
+  const plan = seen && rewind(seen, data, { verb: "retry" });
+  if (typeof plan !== "object") return undefined;
+  const failed = plan.startsOver ? [] : plan.removed.filter((entry) => readAs(entry, "step") && errorOf(entry));
+  const outside = { gaps: { children: {} }, received: data.received ?? [], nowMs: 0, newSeed: () => data.seed };
+  return { data: rewoundData(plan, outside), failed };
 }
 
 /** What has broken a run, in short. */

@@ -92,7 +92,7 @@ export class Survey {
 
   async failed(listed: StateOut): Promise<void> {
     const read = this.#covers(listed.ID) ? await this.#read(listed, "failed") : undefined;
-    const retry = read?.done && !read.data.task && retryOf(listed.ID, read.done, read.data);
+    const retry = read?.done && !read.data.task && retryOf(read.state, read.done, read.data);
     if (!read || !retry) return;
     const { problem, need } = await this.#judge(read.state, retry.data, (one) => rehearseRetry(one, retry.failed));
     this.#note(read, "failed", problem);

@@ -1,14 +1,14 @@
 /**
- * Decides what a retry removes from the journal of a failed process. It does no I/O.
+ * Cuts a journal at a failure or at a step. rewind.ts decides where.
  *
  * Only the code knows what followed from a failure. So a worker removes that afterwards: sdk/interpreter/gaps.ts.
  */
-import type { MarkEntry } from "./format.js";
-import { readAs, isOperation, closedChannelOf, errorOf } from "./format.js";
-import { typeOf } from "./names.js";
-import { labelOf } from "./operation.js";
-import { cancelSelect } from "./frozen/names.js";
-import { marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
+import type { MarkEntry } from "../format.js";
+import { readAs, isOperation, closedChannelOf, errorOf } from "../format.js";
+import { typeOf } from "../names.js";
+import { labelOf } from "../operation.js";
+import { cancelSelect } from "../frozen/names.js";
+import { marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "../run.js";
 
 export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */
@@ -19,15 +19,25 @@ export interface Rollback extends Required<Pick<RunningData, "journal" | "loops"
   readonly awaited: readonly string[];
   /** Called processes that the code still waited for. They may have failed too. */
   readonly calls: readonly string[];
+  /** The loops that continue at the beginning of an iteration, because they have not kept its entries. */
+  readonly unkept: readonly UnkeptIteration[];
+}
+
+export interface UnkeptIteration {
+  /** That of the loop. */
+  readonly op: string;
+  /** The iteration has had only timers, and steps that may execute again. */
+  readonly isRepeatable: boolean;
 }
 
 /**
+ * @param error that of the run. Without it, only the causes that the worker has recorded count
  * @param from an operation, or the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
  * @returns undefined if the journal has no such name
  */
 export function rollBack(
   data: RunningData,
-  error: WrittenError,
+  error: WrittenError | undefined,
   from: string | true | undefined,
 ): Rollback | undefined {
   const loops: Record<string, LoopFrame> = { ...data.loops };
@@ -35,6 +45,7 @@ export function rollBack(
   let entries = before(data.journal, marks.undo);
   const isLate = before(entries, marks.failed).some(({ op }) => op === cancelSelect);
   const calls = entries.flatMap((entry) => readAs(entry, "mark")?.calls ?? []);
+  const unkept: UnkeptIteration[] = [];
   /** If this entry is a loop that failed, puts its last iteration in its place. */
   const reenter = (at: number): boolean => {
     const entry = entries[at];
@@ -42,6 +53,7 @@ export function rollBack(
     if (entry === undefined || iteration === undefined) return false;
     Object.assign(loops, { [entry.op]: iteration.frame }, iteration.loops);
     calls.push(...(iteration.calls ?? []));
+    if (iteration.loops === undefined) unkept.push({ op: entry.op, isRepeatable: !iteration.hadEffects });
     entries = [...entries.slice(0, at), ...iteration.journal, ...entries.slice(at + 1)];
     return true;
   };
@@ -72,6 +84,8 @@ export function rollBack(
     entry.op !== cancelSelect &&
     (n < at || (from === undefined && !isCause(entry) && (!errorOf(entry) || kept.has(entry))));
   const removed = entries.filter((entry, n) => !stays(entry, n));
+  // Workers up to 0.4 have kept nothing of a loop that was cancelled.
+  const emptied = from === undefined ? removed.filter((entry) => readAs(entry, "loop")?.error) : [];
   return {
     journal: entries.filter(stays),
     loops: from === true ? {} : loops,
@@ -79,6 +93,7 @@ export function rollBack(
     removed,
     awaited: removed.flatMap((entry) => closedChannelOf(entry) ?? []),
     calls: calls.filter((id) => entries.some(({ is }) => is === labelOf({ kind: "spawn", name: typeOf(id) }))),
+    unkept: from === undefined ? [...unkept, ...emptied.map(({ op }) => ({ op, isRepeatable: false }))] : [],
   };
 }
 
@@ -112,10 +127,10 @@ function markIn(entries: readonly JournalEntry[], op: string): MarkEntry | undef
 function causesIn(
   all: readonly JournalEntry[],
   causes: readonly string[] = [],
-  error: WrittenError,
+  error: WrittenError | undefined,
 ): readonly string[] {
   const last = before(all, marks.failed).at(-1);
-  if (causes.length > 0 || last === undefined) return causes;
+  if (causes.length > 0 || last === undefined || error === undefined) return causes;
   const { Kind } = (error.details ?? {}) as { readonly Kind?: string };
   const wait = readAs(last, "wait");
   const isTimeout = (Kind === "scope" || Kind === "call") && wait !== undefined && wait.data === undefined;

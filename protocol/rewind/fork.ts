@@ -1,0 +1,117 @@
+/**
+ * Decides with what a fork begins: the input and the seed of another run, and what a rewind keeps of its journal.
+ *
+ * With the same seed a replay gives the same random numbers and the same IDs of children. A random epoch gives all that follows
+ * new idempotency keys, IDs and random numbers.
+ */
+import { factsOf, formatFor, readAs } from "../format.js";
+import { resultOwner } from "../frozen/names.js";
+import { present } from "../frozen/present.js";
+import { isPrivateTo, ownerOf, typeOf } from "../names.js";
+import { labelOf, labelOfBodies, parseLabel, type CaseShape } from "../operation.js";
+import type { JournalEntry, RunningData } from "../run.js";
+import { isSpillEntry } from "../spill.js";
+import { withTimeoutOfDefinition } from "./data.js";
+import type { Rewind } from "./rewind.js";
+import { isWork } from "./risks.js";
+
+export interface Fork {
+  /** Without its namespace. */
+  readonly id: string;
+  readonly version: string | undefined;
+  readonly request: string;
+  readonly nowMs: number;
+  /** 32 hex digits. */
+  readonly random: string;
+  /** The cluster lets a worker correct the timeout of a run. */
+  readonly hasDefinitions: boolean;
+}
+
+/** @returns the data of the new run, or why there can be none */
+export function forkedData(
+  { seen, data: old, journal, loops, open, request: { from } }: Rewind,
+  fork: Fork,
+): RunningData | string {
+  const { state, ownId } = seen;
+  const { version = old.version, request, nowMs, random } = fork;
+  const kept = journal.filter((entry) => !isSpillEntry(entry));
+  const obstacle = obstacleIn(kept, [...old.journal, ...open], ownId);
+  if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
+  const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs, timeoutFrom } = old;
+  // Its epoch is later than those of the entries that it copies.
+  const round = (old.retried?.round ?? 0) + Number.parseInt(random.slice(0, 8), 16) + 1;
+  const { isUnpinned = false, isApart = false } = factsOf(old);
+  const format = formatFor({
+    isExtended: true,
+    isUnpinned: isUnpinned && fork.version === undefined,
+    isApart: isApart && kept.length > 0,
+  });
+  const ofJournal = kept.length === 0 ? {} : { keepsDates, minRelease: old.minRelease, older: old.older };
+  const optional = present({ task, none, dates, raw, refusedValue, headers, timeoutMs, timeoutFrom, ...ofJournal });
+  const writtenBy = old.gaps?.version ?? old.version;
+  const isMoved = kept.length > 0 && version !== writtenBy;
+  const gaps = { at: kept.length, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
+  const hasLoops = Object.keys(loops).length > 0;
+  const data: RunningData = {
+    ...format,
+    process: old.process,
+    version,
+    request,
+    seed: kept.length === 0 ? random : seed,
+    input,
+    turn: 0,
+    ...optional,
+    ...(kept.some(isWork) && { defersFrom: round, minRelease: "0.5" }),
+    journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
+    retried: { round, keys: round, at: nowMs, forkOf: ownId },
+    ...(hasLoops && { loops }),
+    // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
+    ...((hasLoops || isMoved || optional.older) && { gaps }),
+  };
+  return fork.hasDefinitions ? withTimeoutOfDefinition(data, version !== old.version) : data;
+}
+
+/** What the fork would need of the original, and cannot share with it. */
+function obstacleIn(kept: readonly JournalEntry[], all: readonly JournalEntry[], id: string): string | undefined {
+  const awaited = (entries: readonly JournalEntry[]) =>
+    new Set(entries.flatMap(({ is }) => casesIn(is).flatMap(({ Chan }) => resultOwner(Chan) ?? [])));
+  const [ended, needed] = [new Set(kept.flatMap(childEndedBy)), awaited(all)];
+  const started = kept.flatMap(({ is, child }) => {
+    const operation = parseLabel(is);
+    return operation?.kind === "spawn" ? [{ type: operation.name, child }] : [];
+  });
+  for (const { type, child } of started) {
+    // Workers up to 0.2 do not record the ID, so only the numbers can be compared.
+    const isOpen = child
+      ? !ended.has(child) && needed.has(child)
+      : started.filter((one) => one.type === type).length > [...ended].filter((one) => typeOf(one) === type).length;
+    if (isOpen) return `its child ${child ?? type} has not ended there`;
+  }
+  for (const { is } of kept) {
+    const operation = parseLabel(is);
+    if (operation && "chan" in operation && isPrivateTo(id, operation.chan))
+      return `it has changed its own channel ${operation.chan} before`;
+  }
+  return undefined;
+}
+
+function childEndedBy(entry: JournalEntry): string | never[] {
+  const wait = readAs(entry, "wait");
+  return (wait?.isClosed ? resultOwner(casesIn(entry.is)[wait.case]?.Chan) : undefined) ?? [];
+}
+
+function casesIn(label: string): readonly CaseShape[] {
+  const operation = parseLabel(label);
+  return operation?.kind === "select" ? operation.cases : [];
+}
+
+/** The code names its own channels after its ID. The input of a child may have the ID too, so it is no longer compared. */
+export function renamed(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
+  const own = <T>(chan: T): T | string =>
+    typeof chan === "string" && ownerOf(chan) === oldId ? newId + chan.slice(oldId.length) : chan;
+  const operation = parseLabel(entry.is);
+  if (operation?.kind === "select")
+    return { ...entry, is: labelOfBodies(operation.cases.map(({ Op, Chan }) => ({ Op, Chan: own(Chan) }))) };
+  if (operation && "chan" in operation) return { ...entry, is: labelOf({ ...operation, chan: own(operation.chan) }) };
+  return Object.fromEntries(Object.entries(entry).filter(([member]) => member !== "given")) as unknown as JournalEntry;
+}

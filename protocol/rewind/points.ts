@@ -1,0 +1,37 @@
+/**
+ * The names by which a user points at an entry of a journal, and the message for a name that the journal does not have.
+ */
+import { closedChannelOf, errorOf } from "../format.js";
+import { resultOwner } from "../frozen/names.js";
+import { nearest } from "../near.js";
+import { nameIn } from "../operation.js";
+import type { JournalEntry, RunningData } from "../run.js";
+
+/** Names of steps that an error offers. */
+const offeredMax = 20;
+
+/** A call is named by its start. */
+export function isNamed(entry: JournalEntry, from: string, { journal }: RunningData): boolean {
+  const child = errorOf(entry) && resultOwner(closedChannelOf(entry));
+  const start = child === undefined ? undefined : journal.find((one) => one.child === child);
+  const names = [entry, start ?? entry].flatMap(({ op, is, activity }) => {
+    const name = nameIn(is) ?? is;
+    return [op, name, `${name}.${activity}`];
+  });
+  return names.includes(from);
+}
+
+export function noSuchPoint(id: string, { journal, past }: RunningData, from: string): string {
+  const nameOf = ({ is }: { readonly is: string }) => nameIn(is) ?? [];
+  const isPast =
+    `step ${from}` in (past?.totals ?? {}) ||
+    past?.entries.some((entry) => entry.op === from || nameOf(entry) === from);
+  if (isPast) return `${JSON.stringify(from)} is in an iteration that has ended, and ${id} cannot go back there.`;
+  const names = [...new Set(journal.flatMap(nameOf))];
+  const near = nearest(from, names);
+  const offer =
+    near === undefined
+      ? ` It has: ${names.slice(0, offeredMax).join(", ") || "none"}.`
+      : ` Did you mean ${JSON.stringify(near)}?`;
+  return `The journal of ${id} has no step or call ${JSON.stringify(from)}.${offer}`;
+}

@@ -1,0 +1,105 @@
+/**
+ * The reasons to refuse a rewind that `force` overrules. Each one says what could happen, and what to do instead.
+ */
+import { errorOf, readAs } from "../format.js";
+import { cancelSelect } from "../frozen/names.js";
+import { caseOps, stepNameIn } from "../operation.js";
+import { owedBy } from "../owed.js";
+import { marks, type JournalEntry } from "../run.js";
+import { abortedAgain } from "./dropped-work.js";
+import type { Rewind } from "./rewind.js";
+import { exchangeIn } from "./values.js";
+
+export interface Risk {
+  readonly kind: "secondRetry" | "debt" | "undone" | "cleanup" | "once" | "iteration" | "values";
+  /** Both are sentences. A child has no `advice` of its own, except to settle a step. */
+  readonly why: string;
+  readonly advice: string;
+}
+
+/** @param lostValues how many of the values that the run has received cannot return */
+export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
+  const found = [secondRetry, finalDebt, undoneWork, cleanup, abortedOnce, largeIteration].map((one) => one(plan));
+  return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
+}
+
+/** The same command must not refund the first time, and charge the second time. */
+function secondRetry({ seen, data, startsOver }: Rewind): Risk | undefined {
+  if (!startsOver || !data.retried?.isOwed) return undefined;
+  return {
+    kind: "secondRetry",
+    why: `The last retry of ${seen.state.ID} has only finished its compensation. Another one would do all its work again.`,
+    advice: 'If you want that, give "from", such as "start".',
+  };
+}
+
+function finalDebt({ seen: { state, done }, way }: Rewind): Risk | undefined {
+  if (way !== "repeat" || !done || !owedBy(done)) return undefined;
+  const why = `A compensation of ${state.ID} has failed, and no retry can finish it.`;
+  return { kind: "debt", why, advice: "Undo its work by hand first." };
+}
+
+/** The journal does not say which results a compensation has undone, so each one counts. */
+export function keepsUndoneWork({ journal, way, hasCompensated, startsOver }: Rewind): boolean {
+  return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
+}
+
+function undoneWork(plan: Rewind): Risk | undefined {
+  if (!keepsUndoneWork(plan)) return undefined;
+  return {
+    kind: "undone",
+    why: `${plan.seen.state.ID} has compensated its work, so the results of earlier steps that it keeps may be undone.`,
+    advice: 'Go back to its first step, or to "start".',
+  };
+}
+
+/** Whether a compensation could have something to undo because of this entry. */
+export function isWork(entry: JournalEntry): boolean {
+  if (readAs(entry, "step", "loop")) return true;
+  return entry.is.startsWith("spawn ") || exchangeIn(entry)?.Op === caseOps.send;
+}
+
+/** Only a person knows what a `catch` or a `finally` has undone. */
+function cleanup({ seen, data, way }: Rewind): Risk | undefined {
+  if (way !== "continue" || seen.status === "failed" || !hasCleanedUp(data.journal)) return undefined;
+  const why = `${seen.state.ID} has executed steps after its cancellation, which may have undone its earlier work.`;
+  return { kind: "cleanup", why, advice: "Go back to its start." };
+}
+
+/** Workers up to 0.4 have not noted it. Then each step counts that began after the cancellation. */
+function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
+  const at = journal.findIndex(({ op }) => op === cancelSelect);
+  const { firedAt } = readAs(journal[at], "wait") ?? {};
+  if (firedAt === undefined) return false;
+  const isLater = (entry: JournalEntry) => isWork(entry) && !errorOf(entry) && (entry.t ?? Infinity) >= firedAt;
+  return journal.find(({ op }) => op === marks.undo)?.cleanedUp ?? journal.slice(at).some(isLater);
+}
+
+function abortedOnce(plan: Rewind): Risk | undefined {
+  const step = plan.way === "continue" ? abortedAgain(plan).find(({ once }) => once) : undefined;
+  if (step === undefined) return undefined;
+  const { ID } = plan.seen.state;
+  return {
+    kind: "once",
+    why: `The step ${stepNameIn(step.is)} of ${ID} has only one attempt, and was aborted after it had begun. It would execute again.`,
+    advice: `Find out whether it had its effect, and settle it: it is operation ${step.op} of ${ID}.`,
+  };
+}
+
+function largeIteration({ seen, way, unkept }: Rewind): Risk | undefined {
+  if (way === "repeat" || !unkept.some(({ isRepeatable }) => !isRepeatable)) return undefined;
+  return {
+    kind: "iteration",
+    why: `${seen.state.ID} has not kept the loop iteration in which it ended. Its calls and messages would happen again.`,
+    advice: "Go back to a step before the loop.",
+  };
+}
+
+function valuesLost({ seen }: Rewind, count: number): Risk {
+  const values = count === 1 ? "A signal or value" : "Signals or values";
+  return {
+    kind: "values",
+    why: `${values} that ${seen.state.ID} has received cannot return to it, because it has not kept them.`,
+    advice: 'Choose a later step, or give "dropSignals" and send them again.',
+  };
+}

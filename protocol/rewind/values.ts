@@ -1,0 +1,94 @@
+/**
+ * What happens to the values that a run has received in the entries that it drops.
+ *
+ * Nobody sends a value twice, so it returns to the run. The exceptions are the values whose senders are dropped too. A client
+ * applies this to the entries that it cuts off, and a worker to those that its probe drops, and to finished iterations.
+ */
+import type { ResultOut } from "../answers.js";
+import { replyKeyIn } from "../ask.js";
+import { readAs } from "../format.js";
+import { isPrivateTo } from "../names.js";
+import { caseOps, parseLabel } from "../operation.js";
+import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../run.js";
+
+/** The value that the run has received or sent with this entry. */
+export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
+  const wait = readAs(entry, "wait");
+  if (!wait?.isOk || wait.refusal) return undefined;
+  const operation = parseLabel(entry.is);
+  const fired = operation?.kind === "select" ? operation.cases[wait.case] : undefined;
+  if (fired?.Op !== caseOps.recv && fired?.Op !== caseOps.send) return undefined;
+  const place = { Select: entry.op, Case: wait.case, Op: fired.Op, Chan: String(fired.Chan) };
+  return { ...place, Data: wait.data ?? null, Ok: true, At: wait.firedAt, Index: 0 };
+}
+
+/** The entries, with those of the iterations in which loops have failed. */
+export function withFailedIterations(entries: readonly JournalEntry[]): JournalEntry[] {
+  return entries.flatMap((entry) => [entry, ...withFailedIterations(failedIn(entry)?.journal ?? [])]);
+}
+
+function failedIn(entry: JournalEntry): FailedIteration | undefined {
+  return readAs(entry, "loop")?.failedIteration;
+}
+
+/** What the finished iterations of the loops among these entries have received, by the operations of the loops. */
+export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, Received][] {
+  return entries.flatMap((entry): [string, Received][] => {
+    const failed = failedIn(entry);
+    if (failed) return [[entry.op, failed.frame], ...Object.entries(failed.loops ?? {})];
+    return readAs(entry, "loop") ? [[entry.op, entry]] : [];
+  });
+}
+
+export interface Values {
+  /** They return to the run, in this order. */
+  readonly returned: readonly ResultOut[];
+  /** The code sends them again, or they are requests that the run has not accepted. */
+  readonly dropped: readonly ResultOut[];
+  /** How many values finished iterations have received without keeping them. */
+  readonly lost: number;
+}
+
+/** @param loops the running loops that are dropped with the entries */
+export function valuesIn(id: string, entries: readonly JournalEntry[], loops: readonly Received[] = []): Values {
+  const all = withFailedIterations(entries);
+  const exchanges = all.flatMap((entry) => exchangeIn(entry) ?? []);
+  const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
+  const children = new Set(all.flatMap(({ child }) => child ?? []));
+  const accepted = new Set(all.flatMap(({ op, answer }) => (answer && !answer.error ? op : [])));
+  const returns = ({ Select, Chan, Data }: ResultOut): boolean => {
+    if (fed.has(Chan) || children.has(letterOf(Data).from ?? "")) return false;
+    // Only the run and those that it has started know a private channel.
+    if (isPrivateTo(id, String(Chan))) return children.size === 0;
+    return replyKeyIn(Data) === undefined || accepted.has(answerOp(Select));
+  };
+  const received = exchanges.filter(({ Op }) => Op === caseOps.recv);
+  const finished = [...receivedByLoops(all).map(([, loop]) => loop), ...loops];
+  return {
+    returned: inOrder([...finished.flatMap((loop) => loop.received ?? []), ...received.filter(returns)]),
+    dropped: received.filter((one) => !returns(one) && !isPrivateTo(id, String(one.Chan))),
+    lost: finished.reduce((sum, { lostValues = 0 }) => sum + lostValues, 0),
+  };
+}
+
+/** The operation that answers the request which the select `op` has taken. */
+function answerOp(op: string): string {
+  return `${op}.2.1`;
+}
+
+/** A channel gives its values in the order of the log. */
+export function inOrder(values: readonly ResultOut[]): ResultOut[] {
+  return values.toSorted((one, other) => one.At - other.At);
+}
+
+/** Each commit of a loop repeats the values of its finished iterations. Beyond so many characters it only counts them. */
+const keptLengthMax = 2 * 1024;
+
+/** What a loop has received, after another iteration with these values. */
+export function withValues({ received = [], lostValues = 0 }: Received, { returned, lost }: Values): Received {
+  const all = [...received, ...returned];
+  const count = lostValues + lost + all.length;
+  if (count === 0) return {};
+  const isWhole = count === all.length && JSON.stringify(all).length <= keptLengthMax;
+  return isWhole ? { received: all } : { lostValues: count };
+}

@@ -1,0 +1,60 @@
+/**
+ * The part of a rewind that a worker does: only the code knows which of its cancelled children it still waits for.
+ *
+ * The worker repeats this until it has stored the outcome, so each child continues at most once for one rewind.
+ */
+import type { StateOut } from "../../protocol/answers.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
+import type { Child } from "../../protocol/rewind/children.js";
+import type { ChildChecks, RunningData } from "../../protocol/run.js";
+import { inGroups } from "../repair.js";
+import type { Service } from "../service.js";
+import { lookAt, lookAtDropped } from "./children.js";
+import { newReport } from "./report.js";
+import { checkChild, continueChild, forChild, makeWay } from "./rewind.js";
+
+export interface Wanted extends ChildChecks {
+  /** Of the run that the worker holds. */
+  readonly state: StateOut;
+  readonly data: Pick<RunningData, "seed" | "retried">;
+  /** The children that the code waits for, and about which the rewind has not decided. */
+  readonly wanted: readonly Child[];
+}
+
+/** Either the run must wait for the end of this child, or it has these decisions for `Gaps.children`. */
+export type ChildrenOutcome = { readonly waitsFor: string } | { readonly children: Readonly<Record<string, boolean>> };
+
+/** @throws `bad_request` or `encoded` if a child can neither continue nor start again */
+export async function continueCancelled(
+  service: Service,
+  { state, data: { seed, retried }, wanted, ending, inTheWay, isForced }: Wanted,
+): Promise<ChildrenOutcome> {
+  const space = namespaceOf(state.ID);
+  const caller = { state, space, ownId: splitId(state.ID).id, status: "running" } as const;
+  const verb = retried?.step === undefined ? "retry" : "reset";
+  for (const id of ending) {
+    const { is, below = [] } = (await lookAtDropped(service, { ...caller, verb }, { id })) ?? {};
+    const [open] = is === "interrupted" ? [id] : below;
+    if (open !== undefined) return { waitsFor: space + open };
+  }
+  const children = await inGroups(service, wanted, async (own, child) => {
+    return { ...child, ...(await lookAt(own, space, child)), wanted: "likely" as const };
+  });
+  const open = children.find(({ fate }) => fate.is === "ending");
+  if (open) return { waitsFor: space + open.id };
+
+  const request = fingerprint(`${seed} ${retried?.round}`);
+  const orderFor = (child: (typeof children)[number]) => ({
+    ...forChild(service, { isForced }, caller, child),
+    request,
+  });
+  for (const child of children) await checkChild(service, orderFor(child), child, newReport());
+  for (const child of children) if (child.fate.is === "continues") await continueChild(service, orderFor(child));
+  const again = children.filter(({ fate, isNamed }) => fate.is === "again" && isNamed).map(({ id }) => id);
+  await makeWay(
+    service,
+    [...inTheWay, ...again].map((id) => space + id),
+  );
+  return { children: Object.fromEntries(children.map(({ id, fate }) => [id, fate.is !== "again"])) };
+}

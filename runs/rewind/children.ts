@@ -1,0 +1,193 @@
+/**
+ * Looks at the children of a run that is rewound, and changes none. protocol/rewind/children.ts decides what happens to each.
+ */
+import { closedChannelOf, errorOf } from "../../protocol/format.js";
+import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
+import { isMessage } from "../../protocol/names.js";
+import { onlyReceive, parseLabel } from "../../protocol/operation.js";
+import { retriedRun } from "../../protocol/owed.js";
+import {
+  childrenIn,
+  fateOf,
+  fateOfDeleted,
+  isInterrupted,
+  isWithObject,
+  owes,
+} from "../../protocol/rewind/children.js";
+import { unfinishedIn, type Child, type Fate } from "../../protocol/rewind/children.js";
+import type { Rewind } from "../../protocol/rewind/rewind.js";
+import { callerEndedReason, marks, type RunningData, type WrittenError } from "../../protocol/run.js";
+import type { Seen } from "../../protocol/summary.js";
+import { dropOutline, readOutline } from "../outline.js";
+import { inGroups } from "../repair.js";
+import type { Service } from "../service.js";
+import { checkReadable, decode, getChannel, hasEnded, seeRun, unless } from "../states.js";
+
+/** A child whose start stays in the journal. */
+export interface KeptChild extends Child {
+  readonly fate: Fate;
+  /** Undefined if it has been deleted. */
+  readonly status: Seen["status"] | undefined;
+  /**
+   * - `certain`: the journal shows that the code waits for it.
+   * - `likely`: the dropped part has cancelled it.
+   * - `possible`: something else has cancelled or deleted it. Only the worker finds out whether the code waits for it.
+   */
+  readonly wanted: "certain" | "likely" | "possible";
+}
+
+/** @param settled a task whose call gets an outcome by hand */
+export async function keptChildren(service: Service, plan: Rewind, settled?: string): Promise<KeptChild[]> {
+  const { seen, data, journal, removed, way } = plan;
+  const undoAt = way === "compensate" ? journal.findIndex(({ op }) => op === marks.undo) : 0;
+  const started = new Map(unfinishedIn(data.seed, journal).map((child) => [child.id, child]));
+  const awaited = awaitedBy(plan, started);
+  const unsure = unfinishedIn(data.seed, journal.slice(undoAt)).map(({ id }) => id);
+  const errors = new Map(removed.map((entry) => [resultOwner(closedChannelOf(entry)), errorOf(entry)]));
+  const ids = [...new Set([...awaited, ...unsure])].filter((id) => id !== settled);
+  const found = await inGroups(service, ids, async (own, id): Promise<KeptChild | undefined> => {
+    const child = started.get(id) ?? { id, op: undefined, isNamed: false, isTask: false };
+    const look = lookAt(own, seen.space, child, errors.get(id));
+    const { fate, status } = (awaited.has(id) ? await look : await look.catch(unless("forbidden"))) ?? {};
+    if (fate === undefined) return undefined;
+    // An open child ends by itself, and its caller gets what comes of that.
+    if (awaited.has(id))
+      return { ...child, fate: fate.is === "ending" ? { is: "stays" } : fate, status, wanted: "certain" };
+    const wanted = fate.is === "stays" ? "possible" : await howWanted(own, plan, child, status);
+    return { ...child, status, ...(wanted ? { fate, wanted } : { fate: { is: "stays" }, wanted: "possible" }) };
+  });
+  return found.filter((child) => child !== undefined);
+}
+
+/** A new epoch has only the children whose starts it keeps. */
+function awaitedBy({ awaited, calls, open, seen, way }: Rewind, started: ReadonlyMap<string, Child>): Set<string> {
+  const operations = seen.done ? [] : open.flatMap(({ is }) => parseLabel(is) ?? []);
+  const channels = [...awaited, ...operations.map(onlyReceive)];
+  const ids = [...channels.flatMap((chan) => resultOwner(chan) ?? []), ...calls];
+  return new Set(way === "repeat" ? ids.filter((id) => started.has(id)) : ids);
+}
+
+/** Undefined if the run has not cancelled the child, so that its code gets what has become of it. */
+async function howWanted(
+  service: Service,
+  { seen, removed }: Rewind,
+  { id, isTask }: Child,
+  status: Seen["status"] | undefined,
+): Promise<KeptChild["wanted"] | undefined> {
+  const name = status === undefined ? resultChannel(seen.space + id) : cancelChannel(seen.space + id);
+  const chan = await getChannel(service, name, { value: true });
+  const value = chan?.Closed ? await decode(service, chan.Value) : undefined;
+  const reason = status === undefined ? (value as { error?: WrittenError } | undefined)?.error?.message : value;
+  const isByCaller = reason === callerEndedReason || removed.some(({ is }) => is === `close ${cancelChannel(id)}`);
+  if (isByCaller) return (chan?.ClosedAt ?? Infinity) >= (removed[0]?.t ?? 0) ? "likely" : "possible";
+  // A task also ends when its time is over, or when its caller is terminated.
+  if (isTask && status !== "failed") return status === undefined ? "possible" : "likely";
+  return status === undefined ? "possible" : undefined;
+}
+
+/** @param error what its caller has got from it. @throws `encoded` */
+export async function lookAt(
+  service: Service,
+  space: string,
+  child: Child,
+  error?: WrittenError,
+): Promise<Pick<KeptChild, "fate" | "status">> {
+  const seen = await seeRun(service, space + child.id).catch(unless("not_found"));
+  if (seen === undefined) {
+    // Its caller may still find its result.
+    const result = await getChannel(service, resultChannel(space + child.id), { value: true });
+    const outcome = result?.Closed ? await decode(service, result.Value) : undefined;
+    const hasCompleted = typeof outcome === "object" && outcome !== null && "value" in outcome;
+    return { fate: hasCompleted ? { is: "stays" } : fateOfDeleted(child, error), status: undefined };
+  }
+  if (seen.status === "completed") return { fate: { is: "stays" }, status: seen.status };
+  if (hasEnded(seen) && !child.isTask) checkReadable(service, seen);
+  // The journal of a failed run does not change its fate.
+  const data = seen.done?.run ? undefined : await journalOfEnded(service, seen);
+  return { fate: fateOf(child, seen, data), status: seen.status };
+}
+
+async function journalOfEnded(service: Service, { state, done, run }: Seen): Promise<RunningData | undefined> {
+  if (done === undefined || run === undefined) return undefined;
+  const data = await readOutline(service, state, run, {});
+  await dropOutline(service, state);
+  return data;
+}
+
+// ---------------------------------------------------------------------------------------------------- dropped children
+
+/** The children whose starts are dropped. These IDs have no namespace. */
+export interface DroppedChildren {
+  /** They are open, and nobody has cancelled them. */
+  readonly cancelled: string[];
+  /** They, or runs below them, can still compensate or finish a step. */
+  readonly ending: string[];
+  /** The code has given them their IDs, and they end with an error. So they must make way for the new ones. */
+  readonly inTheWay: string[];
+  /** The code has given them their IDs, and they are open or have completed. So the next start finds them. */
+  readonly named: string[];
+}
+
+/** @throws `bad_request` if one of them, or a run below them, owes a compensation */
+export async function droppedChildren(service: Service, plan: Rewind): Promise<DroppedChildren> {
+  const { seen, data, removed, undoing } = plan;
+  const unfinished = unfinishedIn(data.seed, [...removed, ...undoing]);
+  const ids = new Set(unfinished.map(({ id }) => id));
+  const finished = childrenIn(data.seed, removed).filter(({ id, isNamed }) => isNamed && !ids.has(id));
+  const all: DroppedChildren = { cancelled: [], ending: [], inTheWay: [], named: finished.map(({ id }) => id) };
+  const parent = { ...seen, verb: plan.request.verb === "settle" ? "retry" : plan.request.verb };
+  const found = await inGroups(service, unfinished, (own, child) => lookAtDropped(own, parent, child));
+  for (const [at, { id, isNamed }] of unfinished.entries()) {
+    const { is, isWorkflow, below = [] } = found[at] ?? {};
+    all.ending.push(...below);
+    if (is === "open" && !isNamed) all.cancelled.push(id);
+    if (isWorkflow && (is === "interrupted" || (is === "open" && !isNamed))) all.ending.push(id);
+    if (isNamed && (is === "failed" || (is === "interrupted" && isWorkflow))) all.inTheWay.push(id);
+    else if (isNamed && is !== undefined) all.named.push(id);
+  }
+  return all;
+}
+
+interface Dropped {
+  /** `done`: it has completed, or is a message that its object has taken. */
+  readonly is: "open" | "interrupted" | "failed" | "done";
+  /** It is no task and no message, so it may compensate. */
+  readonly isWorkflow: boolean;
+  /** The runs below it that have been interrupted, and have not ended. */
+  readonly below?: readonly string[];
+}
+
+/**
+ * Undefined if the child has been deleted.
+ * @param parent the run that would repeat its work. @throws as {@link droppedChildren}
+ */
+export async function lookAtDropped(
+  service: Service,
+  parent: Pick<Seen, "space" | "state"> & { readonly verb: string },
+  { id }: Pick<Child, "id">,
+  known = new Set<string>(),
+): Promise<Dropped | undefined> {
+  const seen = await seeRun(service, parent.space + id).catch(unless("not_found"));
+  if (seen === undefined) return undefined;
+  const { state, done, run } = seen;
+  const isWorkflow = !run?.task && !isMessage(id);
+  if (!hasEnded(seen)) return { is: isInterrupted(seen) ? "interrupted" : "open", isWorkflow };
+  if (seen.status === "completed") return { is: "done", isWorkflow };
+  checkReadable(service, seen);
+  const data = await journalOfEnded(service, seen);
+  if (done && owes(done, data)) {
+    const advice = retriedRun(done) ? `Retry ${state.ID} first.` : `Undo its work by hand, and delete ${state.ID}.`;
+    const why = `A ${parent.verb} of ${parent.state.ID} would repeat the work of ${state.ID}, whose compensation has failed.`;
+    throw service.error("bad_request", `${why} ${advice}`);
+  }
+  // An object must not handle a message twice.
+  if (isMessage(id) && isWithObject(seen, data)) return { is: "done", isWorkflow };
+  const children = data ? unfinishedIn(data.seed, data.journal).filter((child) => !known.has(child.id)) : [];
+  const below: string[] = [];
+  for (const child of children) {
+    known.add(child.id);
+    const found = await lookAtDropped(service, parent, child, known);
+    below.push(...(found?.is === "interrupted" && found.isWorkflow ? [child.id] : (found?.below ?? [])));
+  }
+  return { is: "failed", isWorkflow, below };
+}

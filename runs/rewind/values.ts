@@ -1,0 +1,153 @@
+/**
+ * Collects the values that a rewind returns to a run, and those that it drops. protocol/rewind/values.ts decides which.
+ */
+import type { Json, ResultOut } from "../../protocol/answers.js";
+import { replyKeyIn } from "../../protocol/ask.js";
+import { closedChannelOf, isOperation, readAs } from "../../protocol/format.js";
+import { answerChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../protocol/names.js";
+import { caseOps, parseLabel } from "../../protocol/operation.js";
+import { droppedLoops, unnotedSignals } from "../../protocol/rewind/dropped-work.js";
+import type { Rewind } from "../../protocol/rewind/rewind.js";
+import { exchangeIn, inOrder, receivedByLoops, valuesIn, withFailedIterations } from "../../protocol/rewind/values.js";
+import type { JournalEntry, PastEntry } from "../../protocol/run.js";
+import type { DroppedOut } from "../../protocol/runs.js";
+import { originals } from "../outline.js";
+import { inGroups, listedMax } from "../repair.js";
+import type { Service } from "../service.js";
+import { decode, getChannel } from "../states.js";
+
+export interface RunValues {
+  /** For the data of the run: the values that return, and those that were on their way to it. */
+  readonly received: readonly ResultOut[];
+  /** How many values the run gets again. */
+  readonly returning: number;
+  /** How many values should return, and cannot. */
+  readonly lost: number;
+  readonly dropped: readonly DroppedOut[];
+  /** The channels for the answers to the requests that the run never takes again. These names have their namespace. */
+  readonly unanswered: readonly string[];
+  /** The promises that open again. */
+  readonly promises: readonly string[];
+}
+
+/** Characters of the values that return to the run. They are stored in its data, with one request. */
+const returnedLengthMax = 1024 * 1024;
+
+/** @throws `too_large`, `busy` */
+export async function valuesOf(service: Service, plan: Rewind): Promise<RunValues> {
+  const { seen, data, request, loops } = plan;
+  const entries = await droppedExchanges(service, plan);
+  const running = droppedLoops(plan);
+  const all = valuesIn(seen.ownId, entries, [...running.values()]);
+  // The worker returns the values of the loops that it drops.
+  const cut = [...running].flatMap(([op, frame]) => (op in loops ? [] : frame));
+  const returned = request.dropsSignals ? [] : valuesIn(seen.ownId, entries, cut).returned;
+  const unread = await unreadValues(service, plan);
+  const unnoted = unnotedSignals(plan, new Map([...running, ...receivedByLoops(entries)]));
+  const discarded = request.dropsSignals ? inOrder([...all.returned, ...all.dropped]) : all.dropped;
+  const promises = await promisesOf(service, plan);
+  return {
+    received: inOrder([...returned, ...unread.values]),
+    returning: request.dropsSignals ? 0 : all.returned.length,
+    lost: request.dropsSignals ? 0 : all.lost + unnoted + unread.lost,
+    dropped: [
+      ...discarded.slice(0, listedMax + 1).map((one) => droppedOut(plan, one, data.names)),
+      ...promises.settled,
+    ],
+    unanswered: discarded.flatMap(({ Data }) => {
+      const key = replyKeyIn(Data);
+      return key === undefined ? [] : answerChannel(seen.state.ID, key);
+    }),
+    promises: promises.all.map((chan) => seen.space + chan),
+  };
+}
+
+function droppedOut({ seen }: Rewind, { Select: Op, Chan, Data }: ResultOut, names?: readonly string[]): DroppedOut {
+  const { ID } = seen.state;
+  const chan = String(Chan);
+  const request = replyKeyIn(Data) && requestNameIn(chan);
+  if (request) return { ID, Op, Kind: "request", Name: request };
+  if (isInboxOf(seen.ownId, chan)) return { ID, Op, Kind: "signal", Name: inboxName(seen.ownId, chan, names) };
+  return { ID, Op, Kind: "value", Name: seen.space + chan };
+}
+
+/** The dropped entries that have a value, or that decide about one. A retry that continues drops only failures. */
+async function droppedExchanges(service: Service, plan: Rewind): Promise<JournalEntry[]> {
+  const { seen, request, journal, removed, undoing, way } = plan;
+  // An outline has each label at least once, so most long journals need no second read.
+  const mayHaveValues = [...journal, ...removed, ...undoing].some(
+    (entry) => isOperation(entry.op) && readAs(entry, "wait", "loop"),
+  );
+  if (way !== "repeat" || !mayHaveValues) return [];
+  const entries: JournalEntry[] = [];
+  let length = 0;
+  for await (const entry of originals(service, seen.state, [...removed, ...undoing])) {
+    const exchange = exchangeIn(entry);
+    if (exchange === undefined && !(entry.answer ?? entry.child ?? readAs(entry, "loop"))) continue;
+    const isReturned = exchange?.Op === caseOps.recv && !request.dropsSignals;
+    length += isReturned ? JSON.stringify(exchange).length : 0;
+    if (length > returnedLengthMax) {
+      const why = `The signals that ${seen.state.ID} has read since then are too large to return.`;
+      throw service.error("too_large", `${why} Choose a later step, or drop the signals.`);
+    }
+    entries.push(exchange && !isReturned ? { ...entry, data: { reply: replyKeyIn(exchange.Data) ?? null } } : entry);
+  }
+  return entries;
+}
+
+/** The values that have left their channels for the run, and that its code has not got. */
+async function unreadValues(service: Service, plan: Rewind): Promise<{ values: ResultOut[]; lost: number }> {
+  const { state, space, done, ownId } = plan.seen;
+  const { received = [], journal, loops = {} } = plan.data;
+  // While a worker holds the run, the state still has the results that the code has got.
+  const recorded = new Set(journal.map(({ op }) => op));
+  const isOfPastIteration = (op: string) =>
+    Array.from(op.matchAll(/@(\d+)/g)).some(({ 1: n, index }) => loops[op.slice(0, index)]?.n !== Number(n));
+  const isKept = ({ Select, Index }: ResultOut) => received.some((one) => one.Select === Select && one.Index === Index);
+  // In a new epoch the code sends again.
+  const counts = ({ Op, Ok }: ResultOut) =>
+    Ok && (Op === caseOps.recv || (Op === caseOps.send && plan.way !== "repeat"));
+  const fresh = (done?.unread ?? state.Results)
+    .filter((one) => counts(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one))
+    .map((one) => ({ ...one, Chan: String(one.Chan).slice(space.length) }));
+  // A node reads large results as null if a state has many of them. A signal is never null.
+  if (!done && fresh.some(({ Data }) => Data === null))
+    throw service.error(
+      "busy",
+      `${state.ID} has received a value that a reset could lose. Let a worker take it first.`,
+    );
+  const whole = fresh.filter(({ Data, Chan }) => Data !== null || !isInboxOf(ownId, Chan));
+  const decoded = async (one: ResultOut): Promise<ResultOut> => {
+    const Data: Json = (await decode(service, one.Data)) ?? null;
+    return { ...one, Data };
+  };
+  const values = await Promise.all([...received.filter(counts), ...whole].map(decoded));
+  return { values, lost: fresh.length - whole.length + Number(done?.mayLackValues ?? false) };
+}
+
+/** Each promise that a dropped wait has named opens again, also if its value came too late for that wait. */
+async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
+  const { seen, data, journal, removed, open, awaited, way } = plan;
+  const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(seen.ownId, chan);
+  if (way !== "repeat") return { all: awaited.filter(isOwn), settled: [] };
+  const sinceMs = removed[0]?.t ?? Infinity;
+  const left = (data.past?.entries ?? []).filter((entry) => readAs(entry, "left") && (entry.t ?? 0) >= sinceMs);
+  const dropped = withFailedIterations(removed);
+  const waits = new Map<string, string>();
+  for (const entry of [...left, ...open, ...dropped])
+    for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
+  // Nobody would settle those again that the run has settled itself before the point.
+  for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
+  const read = new Set(dropped.map(closedChannelOf));
+  const settled = await inGroups(service, [...waits].slice(0, listedMax + 1), async (own, [chan, Op]) => {
+    const isSettled = read.has(chan) || (await getChannel(own, seen.space + chan))?.Closed;
+    return isSettled ? ({ ID: seen.state.ID, Op, Kind: "promise" } as const) : undefined;
+  });
+  return { all: [...waits.keys()], settled: settled.filter((one) => one !== undefined) };
+}
+
+function channelsOf({ is }: PastEntry): string[] {
+  const operation = parseLabel(is);
+  if (operation?.kind === "select") return operation.cases.map(({ Chan }) => String(Chan));
+  return operation?.kind === "close" ? [operation.chan] : [];
+}
