@@ -144,8 +144,9 @@ export class Findings {
       return search(this.#store, query, (state) => states.set(state.id, state).size >= full);
     };
     await take("pending", "oldest");
-    if (states.size >= sampledMax) await take("pending", "newest");
     if (hasWorkers) await take("running", "newest");
+    // This also finds the run that a worker has given back between the two searches.
+    if (hasWorkers || states.size >= sampledMax) await take("pending", "newest");
     return states.values();
   }
 
