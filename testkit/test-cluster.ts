@@ -25,7 +25,7 @@ import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
 import { chanceOf } from "./plan.js";
 import { TestValueStore } from "./value-store.js";
-import { nextMillisecond, nextTurn, realMs, VirtualTime } from "./virtual-time.js";
+import { nextMillisecond, nextTurn, processorMs, VirtualTime } from "./virtual-time.js";
 
 /** Options of {@link createTestCluster}. */
 export interface TestClusterOptions {
@@ -68,7 +68,7 @@ export interface TestWorker extends Worker {
   kill(): void;
 }
 
-/** The longest real time in which the cluster must become quiet, ms. */
+/** The most processor time in which the cluster must become quiet, ms. Real time would depend on the load of the machine. */
 const quietWithinMs = 30_000;
 /** The cluster is quiet after so many turns of the event loop without activity. */
 const quietTurns = 4;
@@ -198,11 +198,11 @@ export class TestCluster {
 
   /**
    * Waits until the cluster is quiet: no process runs, and all open requests wait for an event.
-   * @throws Error after 30 s of real time
+   * @throws Error after 30 s of processor time
    */
   async untilQuiescent(): Promise<void> {
     const { isRemote } = this.#options;
-    const end = isRemote ? Infinity : realMs() + quietWithinMs;
+    const end = isRemote ? Infinity : processorMs() + quietWithinMs;
     for (let quiet = 0; quiet < quietTurns;) {
       await nextTurn();
       const running = [...this.#workers, ...this.guests].reduce((sum, one) => sum + one.running, 0);
@@ -211,7 +211,7 @@ export class TestCluster {
       if (isRemote && this.#isClosed) return;
       // The other program needs the processor.
       if (isRemote && requests <= 0 && running > 0) await nextMillisecond();
-      if (quiet === 0 && realMs() > end) {
+      if (quiet === 0 && processorMs() > end) {
         throw new Error(
           `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are answered`,
         );

@@ -8,9 +8,14 @@ import { Sorted } from "./sorted.js";
 
 // The real timers are taken before a test can replace the global ones by faked ones.
 const { setImmediate: soon, setTimeout: later } = globalThis;
-export const realMs = performance.now.bind(performance);
 export const nextTurn = () => new Promise<void>((resolve) => void soon(resolve));
 export const nextMillisecond = () => new Promise<void>((resolve) => void later(resolve, 1));
+
+/** How long this process has computed so far. */
+export function processorMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
 
 interface Timer {
   readonly atMs: number;
