@@ -259,6 +259,10 @@ def test_children_requests_promises_channels_and_takes(work):
 
         return await slct.loop(body, seats)
 
+    async def hold(_: int) -> None:
+        """The second item gets the place only if the end of the first one frees it."""
+        await slct.take("db")
+
     @slct.workflow(version=1)
     async def parent() -> list[object]:
         child = await slct.spawn(licence, 1, id="7")
@@ -279,6 +283,7 @@ def test_children_requests_promises_channels_and_takes(work):
         await slct.close_channel("jobs", "end")
         seen += [await slct.recv("jobs", int), (await slct.select(job=slct.recv("jobs"))).value]
         slct.free(await slct.take("db"))
+        await slct.map(hold, [1, 2])
         return [*seen, (await slct.select("order", never=slct.recv(None), now=slct.otherwise())).tag]
 
     def square(n: int) -> int:

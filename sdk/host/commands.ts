@@ -232,7 +232,7 @@ export class Commands {
         return void operation.asked.reply(command.Value ?? null);
       case "finish": {
         const branch = this.#branches.get(command.Op);
-        return void (branch.map ? finishMap(branch, instance) : finishItem(branch, command.Failed ?? false));
+        return void (branch.map ? finishMap(branch, instance) : finishItem(branch, instance, command.Failed ?? false));
       }
       case "defer":
         return this.#defer(command);

@@ -1,7 +1,7 @@
 /**
  * Maps whose items the worker starts by itself, so that an item needs no further request. The host keeps their counts.
  */
-import { beginMap, endMap, endScope, newScope } from "../interpreter/for-code.js";
+import { beginMap, endMap, endScope, freePlacesOfItem, newScope } from "../interpreter/for-code.js";
 import type { Instance } from "../process/instance.js";
 import { checkedItems } from "../process/map.js";
 import { wrongName, type Branch, type Branches } from "./branches.js";
@@ -29,12 +29,13 @@ export function beginItem({ name, map }: Branch): void {
 }
 
 /** As in `p.map`, only the first failure counts: it has stopped the other items. @throws SlctError `bug` */
-export function finishItem({ name, parent }: Branch, hasFailed: boolean): void {
+export function finishItem({ name, parent, scope }: Branch, { run }: Instance, hasFailed: boolean): void {
   const counts = parent?.map?.counts;
   if (counts === undefined) throw wrongName(`${name} is no map and no item`);
   counts.running = Math.max(0, counts.running - 1);
   if (hasFailed) counts.failed = 1;
   else counts.completed += 1;
+  freePlacesOfItem(run, scope.path);
 }
 
 export function finishMap({ map, scope }: Branch, { run }: Instance): void {

@@ -29,9 +29,17 @@ import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { newSelects } from "./selects.js";
-import { endOperation, isWaiting, takeAnswered, type Answer, type Did, type Mismatch } from "./operations.js";
+import {
+  endOperation,
+  isWaiting,
+  releaseUnblocked,
+  takeAnswered,
+  type Answer,
+  type Did,
+  type Mismatch,
+} from "./operations.js";
 import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
-import { explainLosses, isUnfinished, loseAttempt, wakeStep } from "./steps.js";
+import { explainLosses, isUnfinished, loseAttempt, startableSteps, wakeStep } from "./steps.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
@@ -52,7 +60,7 @@ export function takeTurn(run: Run): Turn | undefined {
     const next = run.agenda[0]?.kind;
     if (!isOver(run) && (next === "result" || next === "stepEnded" || next === "lose")) makeRoom(run);
     const task = run.agenda.shift();
-    if (task === undefined) return undefined;
+    if (task === undefined) return void releaseUnblocked(run);
     const turn = perform(run, task);
     if (turn) return turn;
   }
@@ -107,7 +115,7 @@ function perform(run: Run, task: Task): Turn | undefined {
     }
     // The worker that died could begin steps wherever it had nothing to store.
     case "suspect":
-      if (!hasChanges(run)) for (const step of run.open.due) if (isUnfinished(run, step)) task.steps.add(step);
+      if (!hasChanges(run)) for (const step of startableSteps(run)) if (isUnfinished(run, step)) task.steps.add(step);
       return undefined;
     case "lose":
       for (const step of task.steps) {

@@ -27,7 +27,7 @@ import {
   isCancelled,
 } from "./run.js";
 import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
-import { announcementOf, atMostOnce } from "./steps.js";
+import { announcementOf, atMostOnce, startableSteps } from "./steps.js";
 import { isMessage } from "../../protocol/names.js";
 
 /** What steps have published, and the lengths of the streams with it. */
@@ -155,7 +155,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
     };
   }
   const add = selectsToAdd(run, keepsLock);
-  const takes = takesOf(run, add, keepsLock);
+  const takes = takesOf(run, add, keepsLock && startableSteps(run).length > 0);
   return {
     data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run), takes && { takes }),
     ...common,

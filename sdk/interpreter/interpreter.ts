@@ -12,7 +12,7 @@ import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
-import { callsOf, cancelBound, stopThreads } from "./operations.js";
+import { callsOf, cancelBound, releaseEffects, stopThreads } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
@@ -141,6 +141,7 @@ export function mustStore(run: Run): boolean {
 }
 
 function end(run: Run, outcome: Completion): void {
+  releaseEffects(run);
   cancelBound(run, "");
   run.phase = { is: "ended", outcome, causes: thrownBy(run) };
 }
@@ -192,6 +193,7 @@ function accepted(run: Run, op: string | undefined, input: StoredInput | undefin
 
 function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { causes: readonly string[] }): void {
   if (hasLegacyCompensation(run)) return void (run.phase = { is: "legacyCompensation", causes });
+  releaseEffects(run);
   mark(run, marks.failed, { ...callsOf(run), ...(causes.length > 0 && { causes }) });
   run.phase = { is: "stopping", causes };
   stopThreads(run, new Failure(`the process has failed: ${message}`, { code: "cancelled" }));

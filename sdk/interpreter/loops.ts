@@ -7,7 +7,7 @@ import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/re
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
 import { turnEpochNote } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
-import { addName, callsOf, endScope } from "./operations.js";
+import { addName, callsOf, endScope, releaseEffects } from "./operations.js";
 import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 import { forgetOlderWays } from "./since.js";
@@ -96,6 +96,8 @@ function dropIteration(
   { next, earlier = [] }: { readonly next: unknown; readonly earlier: LoopFrame["spared"] },
 ): Remains {
   const inside = `${iteration.path}.`;
+  // No replay reaches this iteration again.
+  releaseEffects(run, (op) => op.startsWith(inside));
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...earlier, ...madeIn(run, inside)]), next);
   const inner = [...run.loops].flatMap(([op, frame]) => (op.startsWith(inside) ? frame : []));

@@ -14,7 +14,8 @@ import { Failure, SlctError } from "../values/errors.js";
 import { otherStepAt } from "./begun.js";
 import type { Thread } from "./cancellation.js";
 import type { Named, Open, OpenStep } from "./open.js";
-import { freePlace, isTake, notePlace } from "./places.js";
+import { waitsForPlace } from "./lost-places.js";
+import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
@@ -130,20 +131,44 @@ function mayGoOn({ kind, thread: { cancellation, knowsOfEnd } }: Open): boolean 
 export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;
-  makeRoom(run);
   const refusal = run.origin.refused?.get(op);
   const entry = { op, is, did: refusal ?? (true as const), ...notes, ...nowNotes(run) };
-  run.journal.push(entry);
   if (refusal) {
+    makeRoom(run);
+    run.journal.push(entry);
     // No step may run ahead of a refusal: after a crash the service could accept the effect.
     run.unstored.hasOther = true;
     return entry;
   }
   const effect = make(op);
-  run.unstored.effects.set(op, effect);
+  // Only the end of the turns shows which branches wait. Other branches may need a channel that this one makes.
+  if (effect.kind !== "make" && hasPlace(run, "lost")) run.postponed.set(op, { entry, effect });
+  else commitEffect(run, entry, effect);
+  return Object.assign(entry, effectNotes(effect));
+}
+
+function commitEffect(run: Run, entry: JournalEntry, effect: Effect): void {
+  makeRoom(run);
+  run.journal.push(entry);
+  run.unstored.effects.set(entry.op, effect);
   // A message is two states, and its select has the input again.
   addLoad(run, effect.kind === "spawn" && effect.spawn.to ? [entry, effect, effect] : [entry, effect], true);
-  return Object.assign(entry, effectNotes(effect));
+}
+
+/** The postponed effects that pass the test go into the next commit. */
+export function releaseEffects(run: Run, isDue: (op: string, effect: Effect) => boolean = () => true): void {
+  for (const [op, { entry, effect }] of run.postponed) {
+    if (!isDue(op, effect)) continue;
+    run.postponed.delete(op);
+    commitEffect(run, entry, effect);
+  }
+}
+
+/** To be called when the code has had all its turns. */
+export function releaseUnblocked(run: Run): void {
+  if (run.postponed.size === 0) return;
+  const isBlocked = waitsForPlace(run);
+  releaseEffects(run, (op) => !isBlocked?.(op));
 }
 
 /** The operation has made a promise or started a process. In a loop its channels are given up with the iteration. */
@@ -310,6 +335,8 @@ export function cancelBound(run: Run, prefix: string, isStored = false): void {
 
 /** The next commit cancels this child, or gives up this channel. */
 export function addName(run: Run, list: "bound" | "disowned", name: string): void {
+  // A child must not start after its cancellation.
+  releaseEffects(run, (_, effect) => effect.kind === "spawn" && effect.spawn.id === name);
   makeRoom(run);
   run.unstored[list].add(name);
   addLoad(run, name, true);

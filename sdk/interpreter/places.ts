@@ -3,7 +3,7 @@
  *
  * A replay tells which places the code holds, and `takes` in the data tells which ones the state may have. Each commit frees those
  * that only the state has. So `p.free` needs no entry in the journal, and a take that fires while it is withdrawn loses nothing.
- * After a retry or a fork only the code has them. Then the run takes them again, and no step begins before that.
+ * After a retry or a fork only the code has them. Then the run takes them again: see lost-places.ts.
  *
  * ```
  * lost → new → used → spent          a step has begun with a used place, and the rates have counted a spent one
@@ -47,6 +47,16 @@ export function freePlace({ places, registered, stored, unstored }: Run, op: str
   if (phase === "lost" && registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
 }
 
+/** An item of a map has ended. Its places end too, except those of the threads that it has left running. */
+export function freePlacesOfItem(run: Run, item: string): void {
+  for (const op of run.places.keys()) {
+    if (!op.startsWith(`${item}.`)) continue;
+    const branch = op.slice(0, op.lastIndexOf(".") + 1);
+    const isInUse = branch !== `${item}.` && [...run.open.values()].some((open) => open.op.startsWith(branch));
+    if (!isInUse) freePlace(run, op);
+  }
+}
+
 export function hasPlace({ places }: Run, phase: HeldPlace["phase"]): boolean {
   return places.size > 0 && [...places.values()].some((place) => place.phase === phase);
 }
@@ -56,24 +66,17 @@ export function usePlaces({ places }: Run): void {
   for (const place of places.values()) if (place.phase === "new") place.phase = "used";
 }
 
-/** Takes the first lost place again. Another order than that of the code could deadlock with other runs. */
-export function selectsForLost({ places, registered }: Run): SelectBody[] {
-  for (const [op, { take, phase }] of places)
-    if (phase === "lost")
-      return registered.has(placeName(op)) ? [] : [{ ID: placeName(op), Cases: withPlaceName(op, [take]) }];
-  return [];
-}
-
 export function regainPlace({ places }: Run, op: string): void {
   const place = places.get(op);
   if (place?.phase === "lost") place.phase = "new";
 }
 
-/** The `takes` of the next commit. */
-export function takesOf(run: Run, added: readonly SelectBody[], keepsLock: boolean): Takes | undefined {
+/**
+ * The `takes` of the next commit.
+ * @param isBeforeStep a step begins only after the answer to this commit, so the rates must not count a new place yet
+ */
+export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: boolean): Takes | undefined {
   if (!run.needsNewWorker) return undefined;
-  // A step that waits for this commit begins only after its answer, so the rates must not count a new place yet.
-  const isBeforeStep = keepsLock && run.open.due.size > 0;
   const takes: Record<string, Takes[string]> = {};
   for (const op of Object.keys(run.stored.data.takes ?? {})) if (run.open.has(op)) takes[op] = "asked";
   for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";

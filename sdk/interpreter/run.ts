@@ -82,6 +82,8 @@ export interface Run {
   readonly used: Map<string, string>;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
   readonly places: Map<string, HeldPlace>;
+  /** Effects that wait for a lost place, by operation: see lost-places.ts. */
+  readonly postponed: Map<string, { readonly entry: JournalEntry; readonly effect: Effect }>;
   /** For the mark `undo`: see `wentOn` of {@link JournalEntry}. */
   readonly wentOn: string[];
   /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */
@@ -352,6 +354,7 @@ export function newRun(origin: Origin): Run {
     bound: new Map(),
     used: new Map(),
     places: new Map(),
+    postponed: new Map(),
     wentOn: [],
     keeps: "all",
     hasDeferred: false,

@@ -6,8 +6,9 @@
  */
 import { wholeSecond } from "../../protocol/failed-steps.js";
 import type { SelectBody } from "../../protocol/requests.js";
+import { selectsForLost, waitsForPlace } from "./lost-places.js";
 import type { OpenSelect } from "./open.js";
-import { selectsForLost, withPlaceName } from "./places.js";
+import { withPlaceName } from "./places.js";
 import type { Run, Timer } from "./run.js";
 
 /** What the service takes, with the select for the cancellation. */
@@ -19,24 +20,44 @@ const exactTimersMax = 100;
 /** The calls that a wide run watches at a time. The service writes all selects of a state again when one of them fires. */
 const watchedCallsMax = 256;
 
+/** What the service does not have yet, without the selects that wait for a lost place. The takes of those places go first. */
+interface Queues {
+  readonly retakes: readonly SelectBody[];
+  readonly newWaits: ReadonlySet<OpenSelect>;
+  readonly newCalls: ReadonlySet<OpenSelect>;
+}
+
+function queuesOf(run: Run): Queues {
+  const { newWaits, newCalls } = run.open;
+  const isBlocked = waitsForPlace(run);
+  if (isBlocked === undefined) return { retakes: [], newWaits, newCalls };
+  const unblocked = (all: Iterable<OpenSelect>) => new Set([...all].filter(({ op }) => !isBlocked(op)));
+  return { retakes: selectsForLost(run), newWaits: unblocked(newWaits), newCalls: unblocked(newCalls) };
+}
+
+type Room = Record<"retakes" | "waits" | "timers" | "calls", number>;
+
 /** How many of each queue fit into the next commit. */
-function roomOf(run: Run, keepsLock: boolean): Record<"waits" | "timers" | "calls", number> {
+function roomOf(run: Run, queues: Queues, keepsLock: boolean): Room {
   const { open, timers, occupancy, isWide, unstored } = run;
-  const used = occupancy.count - unstored.cancels.size - (keepsLock ? 0 : occupancy.delivered);
-  const allFit = !isWide && used + open.newWaits.size + timers.size + open.newCalls.size <= selectsMax;
+  const { newWaits, newCalls } = queues;
+  const stored = occupancy.count - unstored.cancels.size - (keepsLock ? 0 : occupancy.delivered);
+  const retakes = Math.max(0, Math.min(queues.retakes.length, selectsMax - stored));
+  const used = stored + retakes;
+  const allFit = !isWide && used + newWaits.size + timers.size + newCalls.size <= selectsMax;
   const within = (wanted: number, room: number) => Math.max(0, allFit ? wanted : Math.min(wanted, room));
-  const waits = within(open.newWaits.size, selectsMax - used);
+  const waits = within(newWaits.size, selectsMax - used);
   // One timer always may, or a run with many long waits would never try its steps again.
   const roomForTimers = Math.min(Math.max(filledByTimersMax - used - waits, 1), selectsMax - used - waits);
   const due = within(timers.size, roomForTimers);
   const roomForCalls = Math.min(watchedCallsMax - open.watchedCalls.size, selectsMax - used - waits - due);
-  return { waits, timers: due, calls: within(open.newCalls.size, roomForCalls) };
+  return { retakes, waits, timers: due, calls: within(newCalls.size, roomForCalls) };
 }
 
 /** Whether a checkpoint would add a select. */
 export function hasSelectsToAdd(run: Run): boolean {
-  const { waits, timers, calls } = roomOf(run, true);
-  return waits + timers + calls > 0;
+  const { retakes, waits, timers, calls } = roomOf(run, queuesOf(run), true);
+  return retakes + waits + timers + calls > 0;
 }
 
 /** Whether selects wait for room that a put-back would make, with a result that brings the run back at once. */
@@ -46,13 +67,14 @@ export function needsPutBack({ open, timers, occupancy, registered }: Run): bool
 }
 
 export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
-  const { open, timers } = run;
-  const room = roomOf(run, keepsLock);
+  const { timers } = run;
+  const queues = queuesOf(run);
+  const room = roomOf(run, queues, keepsLock);
   const isShort = room.timers > 0 && room.timers < timers.size;
   const due = first(isShort ? [...timers].sort(([, a], [, b]) => a.dueAt - b.dueAt) : timers, room.timers);
-  const selects = [...first(open.newWaits, room.waits), ...first(open.newCalls, room.calls)];
+  const selects = [...first(queues.newWaits, room.waits), ...first(queues.newCalls, room.calls)];
   return [
-    ...selectsForLost(run),
+    ...first(queues.retakes, room.retakes),
     ...due.map(([ID, timer]) => timerSelect(run, ID, timer)),
     ...selects.sort(({ position: a = 0 }, { position: b = 0 }) => a - b).map((one) => bodyOf(run, one)),
   ];

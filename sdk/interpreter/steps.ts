@@ -14,7 +14,8 @@ import type { JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from ".
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
-import { hasPlace, usePlaces } from "./places.js";
+import { waitsForPlace } from "./lost-places.js";
+import { usePlaces } from "./places.js";
 import {
   died,
   hasAttemptLeft,
@@ -85,10 +86,10 @@ export function takeDue(run: Run): readonly DueStep[] {
   });
 }
 
-/** Steps wait while the run takes its places again. An aborted one only ends. */
+/** A step waits while its branch takes a place again. An aborted one only ends. */
 export function startableSteps(run: Run): readonly OpenStep[] {
-  const due = [...run.open.due];
-  return hasPlace(run, "lost") ? due.filter(({ aborted }) => aborted) : due;
+  const isBlocked = waitsForPlace(run);
+  return [...run.open.due].filter(({ op, aborted }) => aborted !== undefined || !isBlocked?.(op));
 }
 
 /** Takes the steps that were aborted since the last call. The worker tells their attempts. */
@@ -180,8 +181,10 @@ export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): 
 
 /** Steps that run at most once, and run now or are about to. The service must know of them first. */
 export function atMostOnce(run: Run): readonly OpenStep[] {
+  const isBlocked = waitsForPlace(run);
+  const isNext = ({ op, aborted }: OpenStep) => !aborted && !isBlocked?.(op);
   return [...run.open.atMostOnce].filter(
-    (step) => isUnfinished(run, step) && (step.state === "running" || !step.aborted),
+    (step) => isUnfinished(run, step) && (step.state === "running" || isNext(step)),
   );
 }
 

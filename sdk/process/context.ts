@@ -259,7 +259,7 @@ export interface ProcessContext {
   tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
   /**
    * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or until the
-   * run, the `p.scope` or the iteration ends in which it has taken it. It needs cluster version 3.
+   * run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster version 3.
    * ```ts
    * const place = await p.take("db", { limit: "tokens", weight: 800 });
    * ```

@@ -2,7 +2,16 @@
  * `p.map`: a sliding window of branches. Each item is the branch with its own number, so its keys do not depend on timing.
  */
 import { bytesReplacer } from "../values/json.js";
-import { beginMap, completeItem, endMap, endScope, lastOp, mustStop, newScope } from "../interpreter/for-code.js";
+import {
+  beginMap,
+  completeItem,
+  endMap,
+  endScope,
+  freePlacesOfItem,
+  lastOp,
+  mustStop,
+  newScope,
+} from "../interpreter/for-code.js";
 import type { OpenMap, Scope } from "../interpreter/for-code.js";
 import { fingerprint, hashOf } from "../../protocol/frozen/fingerprint.js";
 import { errorOf } from "../../protocol/format.js";
@@ -104,7 +113,8 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
   const runItem = async () => {
     const index = scope.count++;
     counts.running += 1;
-    const code = async () => mapping.runItem(index, newScope(lastOp(scope), cancellation.newThread(), scope));
+    const item = newScope(lastOp(scope), cancellation.newThread(), scope);
+    const code = async () => mapping.runItem(index, item);
     try {
       results[index] = await code();
       if (mustStop(instance.run, scope)) return;
@@ -114,6 +124,7 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
       if (!isOutcome(error)) return end({ error });
       fail(error);
     }
+    freePlacesOfItem(instance.run, item.path);
     fill();
   };
   fill();

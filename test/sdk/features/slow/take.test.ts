@@ -24,9 +24,11 @@ beforeEach(async () => {
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 const tokens = { limit: "tokens", weight: 800 };
 
+let job: ReturnType<typeof process<null, unknown>>;
+
 /** Starts the runs `job/1`, `job/2`, … one after the other, on a worker that replays them at each event. */
 async function run(code: Code, count = 1): Promise<void> {
-  const job = process("job", { version: 1 }, code);
+  job = process("job", { version: 1 }, code);
   quietWorker({ processes: [job] });
   for (let n = 1; n <= count; n++) {
     await cluster.client.start(job, null, { id: `${n}` });
@@ -85,6 +87,7 @@ describe("a workflow", () => {
       "each parallel scope",
       (p) => Promise.all([1, 2].map(() => p.scope((p) => p.take("db").then(() => p.sleep("1s"))))),
     ],
+    ["each item of a map", (p) => p.map([1, 2], (_, p) => p.take("db"))],
     [
       "a thread that loses",
       (p) => p.select({ work: p.go((p) => p.take("db").then(() => p.sleep("1h"))), late: p.after("1s") }),
@@ -167,6 +170,104 @@ describe("a workflow", () => {
     test("can be cancelled while it waits for that", async () => {
       await cluster.client.cancel(id);
       expect([(await failureOf(resultOf(id))).code, held.length]).toEqual(["cancelled", 1]);
+    });
+  });
+
+  test("keeps the place of a thread that outlives its item", async () => {
+    const hold = (p: ProcessContext) => p.take("db").then(() => p.sleep("1h"));
+    await run((p) => p.map([1, 2], (n, p) => (n === 1 ? (p.go(hold), p.sleep("1s")) : p.sleep("1h"))));
+    await cluster.advance("1m");
+    expect(await placesOf()).toEqual(["take.1.1.1.1 db"]);
+  });
+
+  test("continues a map whose items have lost more places than the limit has", async () => {
+    await cluster.client.putLimit("db", 2);
+    let isDown = true;
+    const write = () => (isDown ? Promise.reject(new Failure("down")) : null);
+    await run((p) => p.map([1, 2, 3, 4], (n, p) => p.take("db").then(() => p.step("write", write).then(() => n))));
+    await cluster.client.putLimit("db", 1);
+    isDown = false;
+    await cluster.client.retry("job/1");
+    expect(await resultOf()).toEqual([1, 2, 3, 4]);
+  });
+
+  describe("that has lost its place by a fork", () => {
+    const child = process("child", { version: 1 }, () => Promise.resolve(null));
+    const first = (p: ProcessContext) => p.step("first", () => null);
+    const isFork = (p: ProcessContext) => p.info.key === "2";
+    let did: string[] = [];
+    const note = (p: ProcessContext, name: string) =>
+      p.step(name, () => void did.push(name), { retry: { attempts: 1 } });
+    const effects = async () => {
+      const children = (await cluster.client.listRuns({ type: "child" })).Runs.map(() => "child");
+      const out = await cluster.client.getChannel("out");
+      return [...did, ...children, ...(out.Closed || out.Values > 0 ? ["out"] : [])];
+    };
+    /** The fork does `code` where the original has the step `cut`. @returns the place that keeps it waiting */
+    async function fork(around: (p: ProcessContext, rest: Code) => PromiseLike<unknown>, code: Code): Promise<Place> {
+      did = [];
+      await cluster.client.makeChannel("out", 1);
+      await run((p) => around(p, (p) => (isFork(p) ? code(p) : p.step("cut", () => null))));
+      await cluster.advance("1m");
+      const other = await occupy();
+      await cluster.client.fork("job/1", { id: "2", from: "cut" });
+      await cluster.advance("1m");
+      return other;
+    }
+    const plain = async (p: ProcessContext, rest: Code) => {
+      await p.take("db");
+      await first(p);
+      return rest(p);
+    };
+
+    test.for<[string, string, Code]>([
+      ["call", "child", (p) => p.call(child, null)],
+      ["spawn in a map", "child", (p) => p.map([1], (_, p) => Promise.resolve(p.spawn(child, null)))],
+      ["send", "out", (p) => p.send("out", 1)],
+      ["close", "out", (p) => Promise.resolve(p.close("out"))],
+      ["step in a thread", "step", (p) => p.go((p) => note(p, "step"))],
+    ])("makes no %s before it has that again", async ([, effect, code]) => {
+      const other = await fork(plain, (p) => code(p).then(() => p.sleep("1h")));
+      expect(await effects()).toEqual([]);
+      await cluster.client.free(other);
+      await cluster.advance("1m");
+      expect(await effects()).toEqual([effect]);
+    });
+
+    test.for<[string, Code]>([
+      ["run", (p) => Promise.resolve(p.spawn(child, null))],
+      [
+        "iteration",
+        (p) => p.loop(0, (_, p) => Promise.resolve(p.done(p.spawn(child, null).id))).then(() => p.sleep("1h")),
+      ],
+    ])("loses no child if the %s ends without a wait", async ([, code]) => {
+      await fork(plain, code);
+      expect(await effects()).toEqual(["child"]);
+    });
+
+    test("waits for a place that a thread has returned", async () => {
+      await fork(
+        (p, rest) => p.go((p) => p.take("db")).then(() => rest(p)),
+        (p) => note(p, "step"),
+      );
+      expect(await effects()).toEqual([]);
+    });
+
+    test("continues its other branches, and a crash there costs the waiting step no attempt", async () => {
+      const beside = (p: ProcessContext) => p.sleep("1s").then(() => isFork(p) && note(p, "beside"));
+      cluster.onRequest = () => {
+        if (did.length !== 1) return undefined;
+        did.push("crash");
+        quietWorker({ processes: [job] });
+        return "kill";
+      };
+      const other = await fork(
+        (p, rest) => Promise.allSettled([p.go((p) => plain(p, rest)), p.go(beside)]),
+        (p) => note(p, "step"),
+      );
+      await cluster.client.free(other);
+      await resultOf("job/2");
+      expect(did).toEqual(["beside", "crash", "step"]);
     });
   });
 

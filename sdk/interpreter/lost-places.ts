@@ -1,0 +1,64 @@
+/**
+ * What waits for a place that a repair has taken away: all that the code does after the take, in the branch that has taken it.
+ * Other branches continue. So the run waits in the same order as its code did, and cannot block itself.
+ *
+ * Steps and selects stay open until then. The start of a child and a close take effect without a wait, so they are postponed: they
+ * have no entry in the journal yet, and a replay makes them again.
+ */
+import type { SelectBody } from "../../protocol/requests.js";
+import { placeName } from "../../protocol/run.js";
+import { hasPlace, withPlaceName } from "./places.js";
+import type { Run } from "./run.js";
+
+/** For a branch, the number of its first operation that waits. */
+type Barriers = Map<string, number>;
+
+/** Tells whether an operation waits for a lost place. Undefined if the run has lost none. */
+export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
+  if (!hasPlace(run, "lost")) return undefined;
+  const barriers: Barriers = new Map();
+  const busy = busyBranches(run);
+  for (const [op, { phase }] of run.places) if (phase === "lost") addBarrier(barriers, op, busy);
+  return (op) => isBehind(barriers, op);
+}
+
+/** The takes of the lost places that need no older one. Another order than that of the code could deadlock with other runs. */
+export function selectsForLost(run: Run): SelectBody[] {
+  if (!hasPlace(run, "lost")) return [];
+  const barriers: Barriers = new Map();
+  const busy = busyBranches(run);
+  const selects: SelectBody[] = [];
+  for (const [op, { take, phase }] of run.places) {
+    if (phase !== "lost") continue;
+    const ID = placeName(op);
+    if (!isBehind(barriers, op) && !run.registered.has(ID)) selects.push({ ID, Cases: withPlaceName(op, [take]) });
+    addBarrier(barriers, op, busy);
+  }
+  return selects;
+}
+
+/** A branch that waits for nothing has ended, and may have returned its place. So that belongs to the code around it. */
+function addBarrier(barriers: Barriers, take: string, busy: ReadonlySet<string>): void {
+  for (const { branch, number } of levelsOf(take)) {
+    if (branch !== "" && !busy.has(branch)) continue;
+    barriers.set(branch, Math.min(number, barriers.get(branch) ?? Infinity));
+    return;
+  }
+}
+
+function isBehind(barriers: Barriers, op: string): boolean {
+  return levelsOf(op).some(({ branch, number }) => number >= (barriers.get(branch) ?? Infinity));
+}
+
+/** The paths of the branches that have an open operation. */
+function busyBranches({ open }: Run): Set<string> {
+  const busy = new Set<string>();
+  for (const { op } of open.values()) for (const { branch } of levelsOf(op)) busy.add(branch);
+  return busy;
+}
+
+/** The branches around an operation, the innermost first, each with the number that leads to the operation there. */
+function levelsOf(op: string): { readonly branch: string; readonly number: number }[] {
+  const parts = op.split(".");
+  return parts.map((part, at) => ({ branch: parts.slice(0, at).join("."), number: Number.parseInt(part) })).reverse();
+}
