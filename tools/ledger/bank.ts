@@ -23,12 +23,10 @@ export class Bank {
     this.#isBroken = isBroken;
   }
 
-  /** Resolves at the next call of a refund, even if that fails. */
-  nextRefund(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#onRefund = resolve;
-    });
-  }
+  /** It resolves as soon as a refund has been called, even if that has failed. */
+  readonly firstRefund = new Promise<void>((resolve) => {
+    this.#onRefund = resolve;
+  });
 
   call(order: Order, key: string, attempt: number, worker: WorkerInfo | undefined): EventOf<"call"> {
     const flaw = this.#isBroken ? order.fails : undefined;

@@ -79,6 +79,7 @@ export type Block = readonly Statement[];
 export type Statement =
   | (Effect & { readonly kind: "charge"; readonly once?: boolean | undefined; readonly undo?: Undo | undefined })
   | (Effect & { readonly kind: "activity" })
+  /** Each item of a map has its own objects. */
   | (Effect & { readonly kind: "message"; readonly key: string; readonly sleep?: Duration | undefined })
   | { readonly kind: "call"; readonly id?: ChildId | undefined }
   | { readonly kind: "sleep"; readonly time: Duration }
@@ -161,7 +162,7 @@ export type Deed =
   | { readonly do: "ask"; readonly run?: number | undefined }
   | { readonly do: "approve" }
   | { readonly do: "restart desk" }
-  /** Time passes until the bank gets its next refund, for at most an hour. */
+  /** Time passes until the bank has got a refund, for at most an hour. */
   | { readonly do: "await refund" }
   /** The bank is fixed, or breaks again. */
   | { readonly do: "toggle bank" }

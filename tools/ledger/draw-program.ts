@@ -74,7 +74,10 @@ function drawBlock(style: Style, nesting: readonly Kind[]): Block {
   const { dice, leaves, bugChance } = style;
   const [outer, ...inner] = nesting;
   if (outer !== undefined) {
-    const after = dice.some(0.25, dice.pick(leaves)).map((kind) => drawStatement(style, kind, []));
+    // A `try` that is a whole item may leave a place to the end of that item.
+    const after = dice
+      .some(outer === "try" ? 0.05 : 0.25, dice.pick(leaves))
+      .map((kind) => drawStatement(style, kind, []));
     const first = dice.some<Statement>(outer === "take" ? 0.5 : 0, { kind: "charge" });
     return [...first, drawStatement(style, outer, inner), ...after];
   }
@@ -131,7 +134,7 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
     }
     case "take": {
       const last = drawStatement(style, dice.pick(["charge", "activity"]), []);
-      return { kind, isCareless: dice.flag(0.6), body: [drawCharge(style), ...block(), last] };
+      return { kind, isCareless: dice.flag(0.7), body: [drawCharge(style), ...block(), last] };
     }
     case "loop":
     case "try":
@@ -140,12 +143,12 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
 }
 
 function drawCharge(style: Style): Statement & { readonly kind: "charge" } {
-  const { dice, undoChance } = style;
+  const { dice, theme, undoChance } = style;
   return {
     kind: "charge",
-    ...drawEffect(style, 0.3),
+    ...drawEffect(style, theme.failChance ?? 0.3),
     once: dice.flag(0.5),
-    undo: dice.maybe(undoChance, drawUndo(dice)),
+    undo: dice.maybe(undoChance, drawUndo(style)),
   };
 }
 
@@ -155,9 +158,13 @@ function drawEffect({ dice, slowChance }: Style, failChance: number): Effect {
   return { fails, onlyItem, seconds: dice.maybe(slowChance, dice.pick([5, 20, 45])) };
 }
 
-function drawUndo(dice: Dice): Undo {
-  const fails = dice.maybe(0.3, dice.pick(["declines", "declines", "is down"]));
-  return { isEarly: dice.flag(0.3), fails, sleep: dice.maybe(0.4, dice.pick(["1m", "10m"])) };
+function drawUndo({ dice, theme }: Style): Undo {
+  const { fails, sleeps } = theme.refundChances ?? { fails: 0.3, sleeps: 0.4 };
+  return {
+    isEarly: dice.flag(0.3),
+    fails: dice.maybe(fails, dice.pick(["declines", "declines", "is down"])),
+    sleep: dice.maybe(sleeps, dice.pick(["1m", "10m"])),
+  };
 }
 
 function drawSleep(dice: Dice): Statement {

@@ -50,23 +50,27 @@ function drawStory(dice: Dice, theme: Theme, program: Program): Action[] {
   const someInputs = (chance: number) => inputs.flatMap((input) => dice.some(chance, input));
   const later = Array.from({ length: dice.below(3) }).flatMap(() => [...someInputs(0.4), ...dice.pick(laterScenes)]);
   const kinds: Scene = [
-    ...dice.some(0.15, "crash"),
+    ...dice.some(theme.crashChance ?? 0.1, "crash"),
     "start",
     ...someInputs(0.85),
     ...dice.pick(theme.scenes),
     ...later,
   ];
-  return kinds.map((kind, at) => ({ ...drawDeed(dice, kind, program), thenWait: drawWait(dice, kind, kinds[at + 1]) }));
+  return kinds.map((kind, at) => ({
+    ...drawDeed(dice, kind, kinds[at + 1], program),
+    thenWait: drawWait(dice, kind, kinds[at + 1]),
+  }));
 }
 
 /** Some actions are only of use within a short time after the one before. */
 function drawWait(dice: Dice, kind: Action["do"], next: Action["do"] | undefined): string | undefined {
   if (next === "restart desk") return "4m";
+  if (kind === "start" && dice.flag(0.5)) return "1s";
   if (kind === "await refund" || kind === "crash") return dice.maybe(0.7, "1s");
   return dice.maybe(0.9, dice.pick(["1s", "1s", "10s", "10s", "40s", "90s", "4m", "25m"]));
 }
 
-function drawDeed(dice: Dice, kind: Action["do"], program: Program): Deed {
+function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined, program: Program): Deed {
   switch (kind) {
     case "start": {
       const { concurrency, rate } = program.main;
@@ -79,11 +83,11 @@ function drawDeed(dice: Dice, kind: Action["do"], program: Program): Deed {
     case "ask":
       return { do: kind, run: dice.below(4) };
     case "crash":
-      return { do: kind, skips: dice.pick([0, 0, 1, 2, 3]), isStored: dice.flag(0.5) };
+      return { do: kind, skips: dice.pick([0, 0, 0, 0, 1, 2, 3]), isStored: dice.flag(0.35) };
     case "lose":
       return { do: kind, skips: dice.below(4) };
     case "outage":
-      return { do: kind, actions: dice.pick([0, 1, 1, 2]) };
+      return { do: kind, actions: next === "restart desk" ? 1 : dice.pick([0, 1, 1, 2]) };
     case "deploy":
       return { do: kind, keepsOldWorkers: dice.flag(0.5) };
     case "retention":
@@ -109,7 +113,7 @@ function drawRepair(dice: Dice, verb: Repair["do"], program: Program): Repair {
   const mayHitChild = program.child !== undefined && verb !== "fork" && verb !== "restart";
   return {
     do: verb,
-    run: dice.below(4),
+    run: dice.pick([0, 0, 0, 1, 2, 3]),
     ofChild: dice.flag(mayHitChild ? 0.2 : 0),
     from: goesBack ? dice.maybe(verb === "retry" ? 0.25 : 0.8, 1 + dice.below(6)) : undefined,
     isFixed: dice.flag(goesBack ? 0.5 : 0),

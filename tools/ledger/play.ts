@@ -64,7 +64,7 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
     case "restart desk":
       return startDesk(stage);
     case "await refund":
-      return cluster.complete(bank.nextRefund(), { within: "1h" }).catch(() => undefined);
+      return cluster.complete(bank.firstRefund, { within: "1h" }).catch(() => undefined);
     case "toggle bank":
       return bank.setBroken(!bank.isBroken);
     case "crash":

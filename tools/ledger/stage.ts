@@ -63,7 +63,8 @@ export class Stage {
   /** Lists the runs of the program by their paths, and reads the output of those that have completed. */
   async look(): Promise<readonly Run[]> {
     const { Runs } = await this.client.listRuns({ limit: 1000 });
-    const runs = Runs.flatMap(withPath).sort(byPath);
+    const listed = Runs.flatMap(withPath).sort(byPath);
+    const runs = await Promise.all(listed.map((run) => this.#withError(run)));
     for (const run of runs) if (run.Status === "completed" && isWorkflowName(run.Type)) await this.#readOutput(run);
     return this.history.add({ is: "look", runs }).runs;
   }
@@ -90,6 +91,13 @@ export class Stage {
     for (let seconds = 0; seconds < answerSecondsMax && outcome === undefined; seconds++)
       await this.cluster.advance("1s");
     return outcome ?? { error: new Error(`the call has got no answer for ${answerSecondsMax} s`) };
+  }
+
+  /** A codec hides the error of a run from the list. */
+  async #withError(run: Run): Promise<Run> {
+    if (run.Codec === undefined || run.Type !== "main" || run.Status !== "failed") return run;
+    const { Error } = await this.client.getRun(run.ID);
+    return Error === undefined ? run : { ...run, Error };
   }
 
   async #readOutput(run: Run): Promise<void> {

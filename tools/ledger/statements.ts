@@ -84,7 +84,8 @@ async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
     }
     case "message": {
       const order = orderOf("credit", pathOf(statement, frame), statement, { ...frame, place: undefined });
-      return p.call(code.credit(statement.key), { order, sleep: statement.sleep }, { labels: { path: order.path } });
+      const credit = code.credit(`${statement.key}${frame.item ?? ""}`);
+      return p.call(credit, { order, sleep: statement.sleep }, { labels: { path: order.path } });
     }
     case "call": {
       const start = startOf(statement, frame);

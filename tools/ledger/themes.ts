@@ -15,7 +15,13 @@ export interface Theme {
   readonly leaves: readonly Kind[];
   /** A program picks one of these as the chance that a charge has a refund. */
   readonly undoChances: readonly number[];
+  /** The chances that a refund fails, and that it sleeps first. */
+  readonly refundChances?: { readonly fails: number; readonly sleeps: number };
+  /** The chance that a charge inside the blocks fails. Default 0.3. */
+  readonly failChance?: number;
   readonly bugChance?: number;
+  /** The chance that a worker dies at one of the first writes of the story. */
+  readonly crashChance?: number;
   /** The chance that a workflow has a concurrency or a rate. */
   readonly limitChance?: number;
   /** A spawn sleeps for longer than the retention before it awaits its child. */
@@ -63,9 +69,8 @@ const compensations: Theme = {
   leaves: ["charge", "charge", "charge", "call", "uuid"],
   undoChances: [1],
   scenes: [
-    ["await refund", "terminate", "retry"],
-    ["await refund", "terminate", "retry"],
-    ["await refund", "reset"],
+    ["retry"],
+    ["reset"],
     ["retry", "retry"],
     ["settle", "retry"],
     ["reset"],
@@ -76,10 +81,49 @@ const compensations: Theme = {
   ],
 };
 
+const objects: Theme = {
+  nestings: [["scope"], ["map"], ["map"], ["all"]],
+  leaves: ["message"],
+  undoChances: [0],
+  scenes: [["retry"], ["retry"], ["cancel", "reset"]],
+};
+
+const cancelledChildren: Theme = {
+  nestings: [[], ["map"], ["spawn"]],
+  leaves: ["call"],
+  undoChances: [1],
+  refundChances: { fails: 0.2, sleeps: 0.9 },
+  scenes: [["reset"]],
+};
+
+const debts: Theme = {
+  nestings: [[]],
+  leaves: ["charge"],
+  undoChances: [1],
+  refundChances: { fails: 0.6, sleeps: 0.8 },
+  scenes: [
+    ["await refund", "terminate"],
+    ["await refund", "terminate"],
+    ["await refund", "reset"],
+  ],
+};
+
+const bugs: Theme = {
+  nestings: [[], [], ["loop"]],
+  leaves: ["signal", "signal", "signal", "approval"],
+  undoChances: [0],
+  bugChance: 1,
+  scenes: [
+    ["terminate", "reset"],
+    ["terminate", "deploy", "reset"],
+  ],
+};
+
 const takes: Theme = {
   nestings: [["map", "take"], ["map", "take"], ["map", "try", "take"], ["go", "take"], ["loop", "take"], ["take"]],
   leaves: ["charge", "activity", "sleep"],
   undoChances: [0, 0, 0, 0.6],
+  failChance: 0.5,
   scenes: [["retry"], ["reset"], ["fork"], ["terminate", "reset"], ["crash"]],
 };
 
@@ -103,6 +147,7 @@ const retention: Theme = {
   nestings: [["spawn"]],
   leaves: ["charge", "call"],
   undoChances: [0, 1, 1],
+  refundChances: { fails: 0.1, sleeps: 0.1 },
   outwaitsRetention: true,
   scenes: [
     ["retention", "retry"],
@@ -112,7 +157,7 @@ const retention: Theme = {
 };
 
 const references: Theme = {
-  nestings: [[], ["map"], ["scope"]],
+  nestings: [[], [], [], ["map"], ["scope"]],
   leaves: ["ask"],
   undoChances: [0, 0.6],
   scenes: [["outage", "restart desk"]],
@@ -123,8 +168,11 @@ const limits: Theme = {
   leaves: ["charge", "call", "activity"],
   undoChances: [0, 1],
   limitChance: 0.8,
+  crashChance: 0.6,
   scenes: [
-    ["crash", "start", "cancel"],
+    ["cancel"],
+    ["cancel"],
+    ["cancel"],
     ["schedule", "reset"],
     ["schedule", "outage"],
     ["start", "retry"],
@@ -142,11 +190,15 @@ const changedCode: Theme = {
 /** Each theme with the number of its tickets in the draw. */
 const shares: readonly (readonly [Theme, number])[] = [
   [anything, 4],
-  [fanOut, 4],
-  [compensations, 4],
-  [inputs, 3],
-  [takes, 2],
+  [fanOut, 3],
+  [compensations, 3],
+  [inputs, 2],
+  [takes, 3],
   [limits, 2],
+  [objects, 1],
+  [cancelledChildren, 1],
+  [debts, 1],
+  [bugs, 1],
   [retention, 1],
   [references, 1],
   [changedCode, 1],
