@@ -72,6 +72,10 @@ const Case = Type.Object({
   At: instant(),
   After: maybe(["number", "string"], { description: 'Milliseconds or "500ms", "1h30m", "5 min", "7 days".' }),
   NotBefore: instant("The receive, send or take takes part from then on."),
+  OfRun: maybe(["number", "string"], {
+    description:
+      'Op 1 at a result channel only: which run it means. "spawned", "unread", or a time at which the run existed.',
+  }),
   Needs: maybeList(ref<NeedBody>("Need"), "Op 5 only: it gets a place at all of these limits, or at none."),
   As: maybe(["string"], { description: "Op 5 only: the name of the places; default the ID of the select." }),
   Evict: maybeRef<CloseItem>("CloseItem"),

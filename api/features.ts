@@ -5,6 +5,7 @@ import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
 import { features, has, type RefusedFeature } from "../protocol/frozen/features.js";
 import { selectsOf, type Command, type PatchCommand, type PutCommand, type Traits } from "../select/command.js";
+import type { CaseSpec } from "../select/types.js";
 
 /** @throws SlctError `not_ready` */
 export async function checkFeature(node: Node, feature: RefusedFeature): Promise<void> {
@@ -24,6 +25,8 @@ function refusalOf(feature: RefusedFeature): string {
  * @throws SlctError `not_ready`
  */
 export async function checkNewFields(node: Node, command: Command): Promise<void> {
+  if (!has(node.clusterVersion, "references") && casesOf(command).some((one) => "ofRun" in one))
+    await checkFeature(node, "references");
   if (command.kind !== "put" && command.kind !== "patch") return;
   if (isAtomic(command)) await checkFeature(node, "atomicChanges");
   if (hasEndTraits(command) || command.spawn?.some(hasEndTraits)) await checkFeature(node, "endTraits");
@@ -32,9 +35,15 @@ export async function checkNewFields(node: Node, command: Command): Promise<void
 
 function usesLimits(command: PutCommand | PatchCommand): boolean {
   const { free, spend, rest, spawn = [] } = command;
-  const selects = [...selectsOf(command), ...spawn.flatMap((one) => one.selects)];
   if ((free ?? spend ?? rest) !== undefined || [command, ...spawn].some(({ limit }) => limit)) return true;
-  return selects.some(({ cases }) => cases.some(({ op }) => op === "take"));
+  return casesOf(command).some(({ op }) => op === "take");
+}
+
+function casesOf(command: Command): readonly CaseSpec[] {
+  if (command.kind === "select") return command.cases;
+  if (command.kind !== "put" && command.kind !== "patch") return [];
+  const selects = [...selectsOf(command), ...(command.spawn ?? []).flatMap((one) => one.selects)];
+  return selects.flatMap(({ cases }) => cases);
 }
 
 function isAtomic(command: PutCommand | PatchCommand): boolean {

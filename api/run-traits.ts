@@ -1,5 +1,6 @@
 /**
- * Gives each run the traits `AtEnd` and `ResumeOn`, whichever release of a client or worker writes it.
+ * Gives each run the traits `AtEnd` and `ResumeOn`, and its parent a reference to it, whichever release of a client or worker
+ * writes it.
  *
  * A run is recognised by its names, so a codec does not matter. Call it before the rights of the token are checked: the names
  * that it adds begin with the ID of their run.
@@ -20,9 +21,11 @@ const encoder = new TextEncoder();
 const deleted = encoder.encode(JSON.stringify(deletedResult));
 const callerEnded = encoder.encode(JSON.stringify(callerEndedReason));
 
+const awaited = { isAwaited: true } as const;
+
 export function withRunTraits<C extends Command>(command: C, clusterVersion: number): C {
   if ((command.kind !== "put" && command.kind !== "patch") || !has(clusterVersion, "endTraits")) return command;
-  const [own, ofChildren] = [ownMembers(command), childMembers(command)];
+  const [own, ofChildren] = [ownMembers(command), childMembers(command, has(clusterVersion, "references"))];
   return (own ?? ofChildren) ? Object.assign({}, command, own, ofChildren) : command;
 }
 
@@ -47,12 +50,19 @@ function isEndByWorker({ id, lock, own, close, atEnd }: Write): boolean {
   return close?.some(({ chan }) => chan === resultChannel(id)) === true;
 }
 
-function childMembers({ id, spawn = [], reopen = [] }: Write): Pick<Write, "spawn" | "reopen"> | undefined {
+function childMembers(
+  { id, spawn = [], reopen = [] }: Write,
+  hasReferences: boolean,
+): Pick<Write, "spawn" | "reopen"> | undefined {
   if (spawn.length === 0) return undefined;
   // An object is created by one of its messages, or together with it.
   const types = new Set([id, ...spawn.map((one) => one.id)].map(typeOf));
-  const withTraits = (one: SpawnSpec) =>
-    beginsRun(one, one.selects) ? Object.assign({}, one, traitsOf(one, types.has(messageName(typeOf(one.id))))) : one;
+  const withTraits = (one: SpawnSpec) => {
+    if (!beginsRun(one, one.selects)) return one;
+    const isObject = types.has(messageName(typeOf(one.id)));
+    // Each message spawns its object, but no sender waits for the end of that object.
+    return Object.assign({}, one, traitsOf(one, isObject), hasReferences && !isObject && awaited);
+  };
   // An earlier end of this ID must not cancel the new calls.
   const hasCalls = spawn.some(({ selects }) => listensTo(selects, endChannel(id)));
   return { spawn: spawn.map(withTraits), ...(hasCalls && { reopen: [...reopen, endChannel(id)] }) };

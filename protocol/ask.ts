@@ -4,6 +4,8 @@
  * The channel of a request has no buffer, so a request that the run has not taken in time never has an effect. The run answers by
  * closing a channel that the request names.
  */
+import { answerChannel, ownerOf, requestNameIn } from "./names.js";
+import type { CaseBody } from "./requests.js";
 import type { Letter, Stored, WrittenError } from "./run.js";
 
 /** How long a caller waits by default. */
@@ -27,6 +29,14 @@ export type Answer = Stored | Rejection;
 export function replyKeyIn(sent: unknown): string | undefined {
   const { reply } = (sent ?? {}) as Partial<Question>;
   return typeof reply === "string" && /^[0-9a-f]{32}$/.test(reply) ? reply : undefined;
+}
+
+/** The channel for the answer, if this case sends a request. */
+export function answerChannelFor({ Chan, Data }: CaseBody): string | undefined {
+  const reply = replyKeyIn(Data);
+  if (reply === undefined || requestNameIn(Chan) === undefined) return undefined;
+  const to = ownerOf(String(Chan));
+  return to === undefined ? undefined : answerChannel(to, reply);
 }
 
 export function rejection(why: Rejection["why"], message: string, code: string = why): Rejection {

@@ -9,7 +9,7 @@ export type Mark = (typeof markValues)[number];
 
 export type Labels = { readonly [name: string]: string };
 
-/** Of one state. Each label adds rows to the search index of every node. */
+/** Of one state, besides `slct=owed`. Each label adds rows to the search index of every node. */
 export const labelsMax = 16;
 
 export const labelBytesMax = { name: 64, value: 256 } as const;
@@ -35,9 +35,14 @@ export function withoutMark(labels: Labels = {}): Labels {
   return markValues.includes(mark as Mark) ? others : labels;
 }
 
-/** Undefined if the labels stay as they are: they have the mark already, or no room for it. */
-export function withMark(labels: Labels = {}, mark: Mark | undefined): Labels | undefined {
+/**
+ * Undefined if the labels stay as they are: they have the mark already, or no room for it.
+ * @param hasDebts the cluster has that feature. Then `owed` always fits, and replaces a label of the user with its name
+ */
+export function withMark(labels: Labels = {}, mark: Mark | undefined, hasDebts = false): Labels | undefined {
+  if (labels[markLabel] === mark) return undefined;
   const own = withoutMark(labels);
-  if (labels[markLabel] === mark || markLabel in own || Object.keys(own).length >= labelsMax) return undefined;
-  return mark === undefined ? own : { ...own, [markLabel]: mark };
+  const hasRoom = !(markLabel in own) && Object.keys(own).length < labelsMax;
+  if (mark !== undefined && (hasRoom || (mark === "owed" && hasDebts))) return { ...own, [markLabel]: mark };
+  return own === labels ? undefined : own;
 }

@@ -18,6 +18,11 @@ export interface CaseBody {
   readonly After?: number | string | null | undefined;
   /** The receive, send or take takes part from then on. */
   readonly NotBefore?: number | string | null | undefined;
+  /**
+   * Which run a receive at a result channel means: `spawned`, `unread`, or unix milliseconds at which the run existed. If
+   * that run is gone, the receive ends at once with the error `gone`.
+   */
+  readonly OfRun?: number | string | null | undefined;
   /** The limits of a take: it gets a place at all of them, or at none. */
   readonly Needs?: readonly NeedBody[] | null | undefined;
   /** The name of these places, for `Free` and `Spend`. Default: the ID of the select. */

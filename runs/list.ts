@@ -39,7 +39,7 @@ const readsMax = 10;
 const exactCountMax = 500;
 /** A count by version reads at most so many such pages. */
 const countedPagesMax = 20;
-/** Begins a cursor among the cancelled runs that owe a compensation. No cursor of states has a colon. */
+/** Begins a cursor among the cancelled or terminated runs that owe a compensation. No cursor of states has a colon. */
 const amongOwed = "owed:";
 /** The cursor behind the last of them. */
 const atStart = "start:";
@@ -62,12 +62,12 @@ interface Page {
   readonly cursor: string | null;
 }
 
-/** A cancelled run that owes a compensation has the label for that. These come first among the cancelled ones. */
+/** A cancelled or terminated run that owes a compensation has the label for that. These come first in their list. */
 export async function findRuns(service: Service, query: RunQuery): Promise<Page> {
   const { status, cursor = amongOwed, limit = limitDefault } = query;
-  if (status !== "cancelled" || !cursor.startsWith(amongOwed)) return findAmong(service, statesOf(query), query);
-  const states = { ...statesOf({ ...query, status: "owed" }), status: "done" };
-  const owed = await findAmong(service, states, {
+  const mayOwe = status === "cancelled" || status === "terminated";
+  if (!mayOwe || !cursor.startsWith(amongOwed)) return findAmong(service, statesOf(query), query);
+  const owed = await findAmong(service, doneAndOwing(query), {
     ...query,
     limit,
     cursor: cursor.slice(amongOwed.length) || undefined,
@@ -80,6 +80,10 @@ export async function findRuns(service: Service, query: RunQuery): Promise<Page>
     limit: limit - owed.runs.length,
   });
   return { runs: [...owed.runs, ...others.runs], cursor: others.cursor };
+}
+
+function doneAndOwing(query: RunQuery): object {
+  return { ...statesOf({ ...query, status: "owed" }), status: "done" };
 }
 
 async function findAmong(service: Service, states: object, query: RunQuery): Promise<Page> {
@@ -197,9 +201,18 @@ async function countRuns(service: Service, query: RunQuery): Promise<Counted> {
   const count = (await exactCounter(service, query, total)) ?? (await indexCounter(service, query, total));
   const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);
   const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
-  const [cancelled, terminated] = [all[2].Counts.done + all[4].Counts.done, all[3].Counts.done];
+  const owing = all[4].Counts.done > 0 ? await terminatedAndOwing(service, query) : { runs: [], cursor: null };
+  const cancelled = all[2].Counts.done + Math.max(0, all[4].Counts.done - owing.runs.length);
+  const terminated = all[3].Counts.done + owing.runs.length;
   const owed = all[4].Counts.done + all[4].Counts.failed;
   const retrying = marked.waiting + marked.pending + marked.running + marked.paused;
   const Counts = { ...others, completed: Math.max(0, done - cancelled - terminated), cancelled, terminated, retrying };
-  return { Counts: { ...Counts, ...(owed > 0 && { owed }) }, Complete: all.every(({ Complete }) => Complete) };
+  const isComplete = owing.cursor === null && all.every(({ Complete }) => Complete);
+  return { Counts: { ...Counts, ...(owed > 0 && { owed }) }, Complete: isComplete };
+}
+
+/** Their label does not tell them from cancelled runs that owe, so a count reads them. */
+function terminatedAndOwing(service: Service, query: RunQuery): Promise<Page> {
+  const all = { ...query, status: "terminated", cursor: undefined, limit: exactCountMax } as const;
+  return findAmong(service, doneAndOwing(query), all);
 }

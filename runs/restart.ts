@@ -1,16 +1,17 @@
 /**
  * Frees the ID of a run that has ended: for a new run in the same entry, or for one that a worker starts later.
  */
+import { owedText } from "../protocol/frozen/names.js";
 import { ownChannels } from "../protocol/names.js";
 import { statePath } from "../protocol/paths.js";
 import type { PutBody } from "../protocol/requests.js";
-import type { Seen } from "../protocol/summary.js";
+import { isOwing, type Seen } from "../protocol/summary.js";
 import { writeChange } from "./change.js";
 import type { Service } from "./service.js";
 import { forgetInSteps } from "./several-requests.js";
 import { create, hasEnded, lockEnded, patchState, seeRun, unless, withRun } from "./states.js";
 
-/** Creates a run, also in place of one that has ended. @returns false if the ID is in use */
+/** Creates a run, also in place of one that has ended. @returns false if the ID is in use. @throws `owed` */
 export async function restart(service: Service, id: string, body: PutBody): Promise<boolean> {
   if (!(await service.has("atomicChanges")))
     return (await create(service, id, body)) || ((await forgetInSteps(service, id)) && create(service, id, body));
@@ -18,8 +19,11 @@ export async function restart(service: Service, id: string, body: PutBody): Prom
   return create(service, id, { ...body, ...(old && hasEnded(old) && (await replacing(service, old))) });
 }
 
-/** The fields with which a PUT replaces this run, which has ended. */
-export async function replacing(service: Service, { state, done }: Seen): Promise<PutBody> {
+/** The fields with which a PUT replaces this run, which has ended. @throws `owed` */
+export async function replacing(service: Service, seen: Seen): Promise<PutBody> {
+  const { state, done } = seen;
+  // The engine refuses by the label, which an older worker may have left out.
+  if (isOwing(seen) && (await service.has("debts"))) throw service.error("owed", `${owedText(state.ID)}.`);
   // In rare cases a lease, a pause or a last result keeps the state open. Only then a restart takes a second entry.
   if (state.Status !== "done" && state.Status !== "failed") {
     // A codec may hide whether it has failed. Then the new run inherits its signals, so that none is lost.

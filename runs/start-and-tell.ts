@@ -24,7 +24,7 @@ const triesMax = 50;
 
 /**
  * @returns whether this request has created the run
- * @throws `ended`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
+ * @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
 export async function startAndTell(service: Service, call: StartAndTell): Promise<boolean> {
   if (!(await service.has("atomicChanges"))) return startAndTellInRounds(service, call);

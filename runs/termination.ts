@@ -55,7 +55,7 @@ export async function terminationOf(
     owed,
     values: { ...(unread.length > 0 && { unread }), ...mayLack },
   } as const;
-  const Labels = withMark(state.Labels, owed ? "owed" : "terminated");
+  const Labels = withMark(state.Labels, owed ? "owed" : "terminated", await service.has("debts"));
   const ran = run && terminatedRun(seen, run, service.nowMs());
   const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, seen, result))];
   return {
@@ -87,7 +87,8 @@ async function owedIn(service: Service, { state, run }: Seen): Promise<Owed | un
   if (run) for await (const entries of pagesWhileStable(service, state, from)) mark ??= entries.find(isOwedMark);
   if (mark) return owedAt(mark);
   const isOwed = run?.retried?.isOwed ?? state.Labels?.[markLabel] === "owed";
-  return isOwed ? { error: { message: "its retry was terminated" } } : undefined;
+  const message = run ? "its retry was terminated" : "a codec hides its error";
+  return isOwed ? { error: { message } } : undefined;
 }
 
 /** The service closes so many channels in one request. Two are the result and the end of the run. */

@@ -89,6 +89,8 @@ export interface SpawnSpec extends Traits {
   readonly vars?: Raw;
   readonly callback?: Callback;
   readonly own?: readonly ChanId[];
+  /** It is a run whose result the parent may want, also if it exists already (reference.ts). From cluster version 4 on. */
+  readonly isAwaited?: true;
   readonly selects: readonly SelectSpec[];
 }
 

@@ -5,7 +5,7 @@
  * The engine reads the label and not the data, because a codec may hide the data.
  */
 
-import { owedLabel } from "../protocol/frozen/names.js";
+import { owedLabel, owedText } from "../protocol/frozen/names.js";
 import type { Draft } from "./draft.js";
 import { refuse, type Refusal } from "./outcome.js";
 import type { Txn } from "./txn.js";
@@ -16,7 +16,5 @@ export function owes(txn: Txn, { now }: Draft): boolean {
 
 /** The refusal of a request that would remove such a state. */
 export function checkDebt(txn: Txn, draft: Draft): Refusal | undefined {
-  if (!owes(txn, draft)) return undefined;
-  const wayOut = "Retry or settle that compensation first, or undo its work by hand and delete the run with force";
-  return refuse("owed", `run ${draft.id} owes a compensation that has failed. ${wayOut}`, { ID: draft.id });
+  return owes(txn, draft) ? refuse("owed", owedText(draft.id), { ID: draft.id }) : undefined;
 }

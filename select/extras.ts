@@ -7,8 +7,9 @@ import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
 import { checkTake, releaseNamed } from "./limits/place.js";
-import { disownChan, freeChan, ownChan, reopenChan } from "./owner.js";
+import { disownChan, ownChan, reopenChan } from "./owner.js";
 import { checkNew } from "./plan.js";
+import { freeForRun, referTo } from "./reference.js";
 import { register } from "./select.js";
 import type { Extras, SpawnSpec, Traits } from "./command.js";
 import type { Callback, Raw, SelectSpec, SpawnReport, StateId } from "./types.js";
@@ -31,10 +32,12 @@ export function applyExtras(
   for (const one of reopen) txn.parts.push(() => reopenChan(txn, one, draft.id));
   for (const one of make) txn.parts.push(() => applyMake(txn, one));
   for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
-  if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeChan(txn, one, draft.id));
+  if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeForRun(txn, one, draft.id));
   for (const one of spawn ?? []) freeForChild(txn, one);
   for (const one of own) txn.parts.push(() => ownChan(txn, draft, one));
-  for (const select of selects) txn.parts.push(() => checkTake(txn, draft, select) ?? register(txn, draft, select));
+  const spawning = spawn && new Set(spawn.map(({ id }) => id));
+  for (const select of selects)
+    txn.parts.push(() => checkTake(txn, draft, select) ?? register(txn, draft, select, spawning));
   const children = spawn?.map((spec) => spawnLater(txn, spec, { parent: draft, strict }));
   for (const one of disown) txn.parts.push(() => disownChan(txn, draft, one));
   return children && (() => children.map(reportOf));
@@ -85,7 +88,7 @@ interface Child {
 /** Before selects of this entry wait there. */
 function freeForChild(txn: Txn, { id, own = [] }: SpawnSpec): void {
   if (!txn.has("owners")) return;
-  for (const one of own) txn.parts.push(() => (stateExists(txn, id) ? undefined : freeChan(txn, one, id)));
+  for (const one of own) txn.parts.push(() => (stateExists(txn, id) ? undefined : freeForRun(txn, one, id)));
 }
 
 function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Draft; strict: boolean }): Child {
@@ -100,6 +103,7 @@ function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Dra
   for (const one of (txn.has("owners") && spec.own) || []) {
     txn.parts.push(() => child.draft && (ownChan(txn, child.draft, one) ?? ownChan(txn, parent, one)));
   }
+  if (spec.isAwaited) txn.parts.push(() => referTo(txn, parent, spec.id));
   for (const select of spec.selects)
     txn.parts.push(() => child.draft && (checkTake(txn, child.draft, select) ?? register(txn, child.draft, select)));
   return child;

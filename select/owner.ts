@@ -6,7 +6,7 @@
  * then its record counts as not there (`openChan`, `chanSeen`).
  */
 
-import { clearChan, isOwner, openChan } from "./chan.js";
+import { clearChan, isOwner, openChan, type ChanDraft } from "./chan.js";
 import { peekState, type Draft } from "./draft.js";
 import { arm, disarm, wholeMs } from "./timer.js";
 import type { Refusal } from "./outcome.js";
@@ -77,8 +77,8 @@ export function disownChan(txn: Txn, draft: Draft, id: ChanId): void {
   const chan = openChan(txn, id);
   const owner = { state: draft.id, life: draft.now.life ?? 0 };
   if (!chan.owners.some((one) => isSame(one, owner) && one.untilMs === undefined)) return;
-  const ended = { ...owner, untilMs: wholeMs(txn.nowMs + txn.settings.retentionMs) };
-  chan.owners = chan.owners.map((one) => (isSame(one, owner) ? ended : one));
+  const untilMs = wholeMs(txn.nowMs + txn.settings.retentionMs);
+  chan.owners = chan.owners.map((one) => (isSame(one, owner) ? { ...one, untilMs } : one));
   if (chan.ownedKey !== undefined) disarm(txn, chan.ownedKey);
   chan.ownedKey = armCheck(txn, id, checkMs.min);
   chan.changed = true;
@@ -100,9 +100,15 @@ export function reopenChan(txn: Txn, id: ChanId, state: StateId): void {
   if (!chan.closed) return;
   const others = chan.owners.filter((one) => one.state !== state && isOwner(txn, id, one));
   clearChan(txn, chan);
-  if (others.length === 0) return;
-  chan.owners = others;
-  chan.ownedKey = armCheck(txn, id, checkMs.min);
+  setOwners(txn, chan, others);
+}
+
+/** Replaces the owners of a channel. One that had none gets its deadline. */
+export function setOwners(txn: Txn, chan: ChanDraft, owners: readonly Owner[]): void {
+  if (owners.length === 0) return;
+  if (chan.owners.length === 0) chan.ownedKey = armCheck(txn, chan.id, checkMs.min);
+  chan.owners = owners;
+  chan.changed = true;
 }
 
 /** An `owned` deadline of the channel was due, and is deleted. To open a channel without owners has deleted it too. */

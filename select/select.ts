@@ -14,8 +14,9 @@ import { rawOf } from "./json.js";
 import { keys } from "./keys.js";
 import type { Taker } from "./limits/work.js";
 import { pick, shuffled } from "./order.js";
+import { goneValue, noteRead } from "./reference.js";
 import { arm, disarm, settleCase } from "./timer.js";
-import type { Case, Raw, Result, Select, SelectSpec, Waiter } from "./types.js";
+import type { Case, Raw, Result, Select, SelectSpec, StateId, Waiter } from "./types.js";
 import type { Txn } from "./txn.js";
 
 type ChanCase = Extract<Case, { op: "recv" | "send" }>;
@@ -28,14 +29,21 @@ interface Party {
   readonly parked: boolean;
 }
 
-/** Adds a select to its state and runs it. */
-export function register(txn: Txn, draft: Draft, spec: Pick<SelectSpec, "id" | "cases" | "choice">): void {
+/** Adds a select to its state and runs it. @param spawning the states that the same request spawns afterwards */
+export function register(
+  txn: Txn,
+  draft: Draft,
+  spec: Pick<SelectSpec, "id" | "cases" | "choice">,
+  spawning?: ReadonlySet<StateId>,
+): void {
   const cases = spec.cases.map((one) => settleCase(one, txn.nowMs));
   const select: Select = { id: spec.id, seq: txn.nextSeq(), choice: spec.choice, cases };
   draft.now.selects.push(select);
   const party = { draft, select, parked: false };
-  const chosen = choose(txn, party);
+  const gone = spec.cases.map((one) => goneValue(txn, draft, one, spawning));
+  const chosen = choose(txn, party, gone);
   if (chosen === undefined) park(txn, party);
+  else if (gone[chosen]) complete(txn, party, chosen, { ok: false, closed: true, data: gone[chosen] });
   else proceed(txn, party, chosen);
 }
 
@@ -90,6 +98,16 @@ export function releaseWaiters(txn: Txn, chan: ChanDraft): boolean {
   return true;
 }
 
+/** Later in the entry: wakes all receivers that the close of this channel has left to later entries. */
+export function releaseReceivers(txn: Txn, chan: ChanDraft): void {
+  const releaseNext = () => {
+    if (chan.recvq.head === undefined) return;
+    const waiter = waiterAt(txn, chan, "recv", chan.recvq.head);
+    complete(txn, partyOf(txn, waiter), waiter.case, drained(chan));
+  };
+  for (let left = chan.closed ? chan.recvq.count : 0; left > 0; left--) txn.parts.push(releaseNext);
+}
+
 /**
  * Senders that wait put their values into the buffer, as far as there is room.
  * @returns false if the entry has resolved as many as it may, and some are left
@@ -102,14 +120,17 @@ export function fillBuffer(txn: Txn, chan: ChanDraft): boolean {
   return true;
 }
 
-/** Pass 1 of selectgo: finds the ready case to take, else the default. Undefined: the select has to wait. */
-function choose(txn: Txn, party: Party): number | undefined {
+/**
+ * Pass 1 of selectgo: finds the ready case to take, else the default. Undefined: the select has to wait.
+ * @param gone by position, the values of the receives whose run is gone. They are ready too
+ */
+function choose(txn: Txn, party: Party, gone: readonly (Raw | undefined)[]): number | undefined {
   const { select } = party;
   const ready: number[] = [];
   let fallback: number | undefined;
   for (const [at, one] of select.cases.entries()) {
     if (one.op === "default") fallback ??= at;
-    else if (takesPart(one, txn.nowMs) && isReady(txn, party, one)) {
+    else if (gone[at] || (takesPart(one, txn.nowMs) && isReady(txn, party, one))) {
       if (select.choice === "order") return at;
       ready.push(at);
     }
@@ -298,6 +319,7 @@ function complete(txn: Txn, { draft, select, parked }: Party, at: number, ending
   const { id, seq, choice, cases } = select;
   draft.now.selects[draft.now.selects.indexOf(select)] = { id, seq, choice, cases, result };
   noteResult(txn, draft, result, ending);
+  if (ending.closed && result.chan) noteRead(txn, draft, result.chan);
   touch(draft, "state.resolved");
   wake(txn, draft);
 }

@@ -2,6 +2,7 @@
  * A PUT without a lock: it creates a state, replaces one that has ended, or sends a value to one that is open.
  */
 
+import { resultChannel } from "../protocol/frozen/names.js";
 import { sendAtOnce } from "./anonymous.js";
 import { openChan } from "./chan.js";
 import { applyMake } from "./channels.js";
@@ -11,6 +12,7 @@ import { applyExtras, createState, type Reports } from "./extras.js";
 import { checkJournal, writeJournal } from "./journal.js";
 import { lockRefusal } from "./lock.js";
 import { checkNew } from "./plan.js";
+import { releaseReceivers } from "./select.js";
 import { sealState } from "./settle.js";
 import { removeState } from "./state.js";
 import type { PutCommand, SendSpec } from "./command.js";
@@ -65,6 +67,8 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
 function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
   const debt = checkDebt(txn, old);
   if (debt) return debt;
+  // Those who still wait for the old result would otherwise get that of the new run.
+  if (txn.has("references")) releaseReceivers(txn, openChan(txn, resultChannel(old.id)));
   removeState(txn, old);
   sealState(txn, old);
   const started = create(txn, command);

@@ -63,6 +63,7 @@ export function settleCase(spec: CaseSpec, nowMs: number): Case {
     case "recv":
     case "send":
     case "take":
+      if ("ofRun" in spec) return { op: "recv", chan: spec.chan };
       return spec.notBeforeMs === undefined ? spec : { ...spec, notBeforeMs: wholeMs(spec.notBeforeMs) };
     case "default":
       return spec;

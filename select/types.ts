@@ -80,9 +80,19 @@ export interface Place extends Pick<Need, "limit" | "key" | "weight">, Pick<Take
   readonly deadlineKey?: string;
 }
 
-/** A case as a command carries it. Only `time` differs: `after` starts at the log time of the entry. */
+/**
+ * Which run a receive at a result channel means (reference.ts). `spawned`: the one that its state has spawned last.
+ * `unread`: the same, but only until the state has received its result. A number: the one that had the ID at that time.
+ */
+export type RunMeant = "spawned" | "unread" | number;
+
+/**
+ * A case as a command carries it. `after` starts at the log time of the entry. `ofRun`, from cluster version 4 on, counts
+ * only when the select begins, and is not stored.
+ */
 export type CaseSpec =
-  | Exclude<Case, { op: "time" }>
+  | Exclude<Case, { op: "time" | "recv" }>
+  | (Extract<Case, { op: "recv" }> & { readonly ofRun?: RunMeant })
   | { readonly op: "time"; readonly form: { readonly kind: "after"; readonly afterMs: number } }
   | { readonly op: "time"; readonly form: Exclude<TimeForm, { kind: "after" }>; readonly deadlineMs: number };
 
@@ -238,6 +248,10 @@ export interface Owner {
   readonly life: number;
   /** It has given the channel up, and counts until then. */
   readonly untilMs?: number;
+  /** It has spawned the run of this result channel, and has not received the result. From cluster version 4 on. */
+  readonly isUnread?: true;
+  /** It has spawned an earlier run than the one whose result this channel has now. From cluster version 4 on. */
+  readonly isEarlier?: true;
 }
 
 /** The senders or the receivers that wait on a channel, as a linked list: keys of the first and last {@link Waiter}. */

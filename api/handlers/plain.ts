@@ -20,6 +20,7 @@ import {
   waitMsOf,
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
+import { checkNewFields } from "../features.js";
 import { largeBytesMin } from "../memory/unsent.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
@@ -78,6 +79,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   const { api, req } = exchange;
   const { requestId } = preconditionsOf(req);
   const command = { kind: "select", ...mutation(requestId === undefined ? {} : { requestId }), ...select } as const;
+  await checkNewFields(api.node, command);
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
   const committed =

@@ -90,6 +90,7 @@ const lenient: ReadonlySet<string> = new Set([
   ...["Error.Class", "Error.Frames", "Error.Cause"],
   ...["If", "Force", "Amend", "Nest", "Reopen", "Replace", "IfOpen", "Send", "IfEnded", "Inherit"],
   ...["AtEnd", "ResumeOn", "Limit", "Free", "Spend", "Rest", "Needs", "As", "Evict", "Revocable"],
+  "OfRun",
 ]);
 
 const built = new Map<BodyName, Fields>();

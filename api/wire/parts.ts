@@ -22,6 +22,7 @@ import type {
 } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { parseLimit, parseNeeds, parseRests } from "./limits.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Rules } from "../rules.js";
 import { afterMs, instantMs, unixSecondsMs } from "./times.js";
@@ -78,10 +79,12 @@ export function parseCases(bodies: readonly CaseBody[], where: string, rules: Ru
 
 function parseCase(body: CaseBody, where: string, rules: Rules): CaseSpec {
   const op = verbOf(body.Op);
+  if (op !== "recv") forbid(body, where, ["OfRun"]);
   switch (op) {
     case "recv":
       forbid(body, where, ["At", "After"]);
       if (body.Data !== undefined) refuse(`${where} receives but has Data: Op 1 is recv, Op 2 is send.`);
+      if (body.OfRun != null) return parseReference(body, where);
       return { op, chan: caseChan(body, where), ...notBefore(body, where) };
     case "send":
       forbid(body, where, ["At", "After"]);
@@ -96,6 +99,16 @@ function parseCase(body: CaseBody, where: string, rules: Rules): CaseSpec {
       forbid(body, where, ["Chan", "Data", "At", "After"]);
       return parseTake(body, where, rules);
   }
+}
+
+function parseReference(body: CaseBody, where: string): CaseSpec {
+  const { OfRun, NotBefore } = body;
+  const chan = caseChan(body, where);
+  if (resultOwner(chan) === undefined) refuse(`${where} has OfRun, but its Chan is not the result channel of a run.`);
+  if (NotBefore != null) refuse(`${where} has both OfRun and NotBefore.`);
+  if (OfRun === "spawned" || OfRun === "unread") return { op: "recv", chan, ofRun: OfRun };
+  if (typeof OfRun === "number") return { op: "recv", chan, ofRun: OfRun };
+  return refuse(`${where}.OfRun must be "spawned", "unread", or unix milliseconds.`);
 }
 
 function parseTake(body: CaseBody, where: string, rules: Rules): Take {
@@ -130,7 +143,7 @@ function notBefore(body: CaseBody, where: string): Pick<Extract<Case, { op: "rec
   return body.NotBefore == null ? {} : { notBeforeMs: instantMs(body.NotBefore, `${where}.NotBefore`) };
 }
 
-type CaseMember = "Chan" | "Data" | "At" | "After" | "NotBefore";
+type CaseMember = "Chan" | "Data" | "At" | "After" | "NotBefore" | "OfRun";
 
 /** Refuses members of another `Op`: they are probably a mistake. */
 function forbid(body: CaseBody, where: string, members: readonly CaseMember[]): void {

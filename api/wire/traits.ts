@@ -7,7 +7,7 @@ import type { Traits } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
 import type { ContentBody } from "../../protocol/requests.js";
 import { namePrefix, refuse } from "./values.js";
-import { labelBytesMax, labelsMax } from "../../protocol/labels.js";
+import { labelBytesMax, labelsMax, markLabel } from "../../protocol/labels.js";
 
 const decoder = new TextDecoder();
 
@@ -28,7 +28,8 @@ function parseLabels(raw: Raw): string[] | null {
 
 /** @throws SlctError `bad_request`, `too_many` */
 export function checkedLabels(pairs: readonly (readonly [name: string, value: unknown])[]): string[] {
-  if (pairs.length > labelsMax) throw new SlctError("too_many", `There are more than ${labelsMax} labels.`);
+  const counted = pairs.filter(([name, value]) => name !== markLabel || value !== "owed");
+  if (counted.length > labelsMax) throw new SlctError("too_many", `There are more than ${labelsMax} labels.`);
   const labels = pairs.map(([name, value]) => {
     namePrefix(name, "The name of a label", labelBytesMax.name);
     if (name === "" || name.includes("=")) refuse('The name of a label must not be empty or contain "=".');

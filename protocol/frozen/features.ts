@@ -185,6 +185,14 @@ export const features = {
     without:
       "Retention and restarts delete a run that owes a compensation. The label `slct=owed` counts among the 16 labels.",
   },
+  references: {
+    since: 4,
+    before: "refuse",
+    fields: ["OfRun"],
+    refusal: "A receive can have OfRun",
+    without:
+      "A run that waits for another one can get the result of a later run with that ID, or wait for ever for a deleted one.",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

@@ -60,3 +60,9 @@ export const cancelSelect = "cancel";
 
 /** The label of a run that owes a compensation, as a state stores it. */
 export const owedLabel = "slct=owed";
+
+/** Why such a run cannot be restarted. */
+export function owedText(id: string): string {
+  const wayOut = "Retry or settle that compensation first, or undo its work by hand and delete the run with force";
+  return `${id} owes a compensation that has failed. ${wayOut}`;
+}

@@ -161,6 +161,11 @@ const ofRuns = {
     fails,
   ),
   deleted: failure("The awaited run was deleted before its end.", "Check what it has done, and start it again.", fails),
+  gone: failure(
+    "The run that was started or asked is deleted, or a later run has its ID, and its result is not kept.",
+    "Check what it has done, and start or ask it again.",
+    fails,
+  ),
   deadlock: failure("The called object waits for this caller.", "Use `spawn` in place of `call`.", fails),
   unknown_activity: failure(
     "No worker of the queue has known this activity for 5 minutes.",

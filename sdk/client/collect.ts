@@ -6,6 +6,7 @@
  */
 import type { Access } from "./access.js";
 import { unless } from "../values/errors.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type * as web from "../values/web.js";
@@ -29,11 +30,13 @@ export function collectCalls({ calls }: Access) {
       const options = signal === undefined ? {} : { signal };
       let [owner, isGone, looked, deleted] = ["", false, 0, 0];
       const channels = calls.channels({ prefix: prefixOf(name), limit: pageMax, ...options });
-      for await (const { Chan, Senders, Receivers, Values } of channels) {
+      for await (const { Chan, Senders, Receivers, Values, Owners } of channels) {
         looked += 1;
         if (looked % pageMax === 0) onProgress?.(looked);
         const id = ownerOf(Chan);
         if (id === undefined || Senders + Receivers + Values > 0) continue;
+        // A parent may still ask for this result. The service deletes it together with that parent.
+        if (Owners !== undefined && Chan === resultChannel(id)) continue;
         // Channels are listed in the order of their names, so those of one process mostly follow each other.
         if (id !== owner) [owner, isGone] = [id, !(await calls.hasState(id, options))];
         // Somebody may have begun to wait at the channel, or have deleted it.

@@ -52,7 +52,7 @@ export interface StartOptions extends RunOptions {
    * The key of the run: `17` starts `order/17`. A second start with the same key has no effect. Default: a random key.
    */
   readonly id?: string;
-  /** With `restart`, an ended run with this key is deleted, and a new one starts. */
+  /** With `restart`, an ended run with this key is deleted, and a new one starts. One that owes a compensation throws `owed`. */
   readonly ifEnded?: "restart";
   /** The URL of a `serve` handler, which the service calls to execute the run. Default: a worker polls for the run. */
   readonly callback?: string;

@@ -69,6 +69,7 @@ export function commitOf(run: Run, input: CommitInput): Commit {
   const { outgoing, keepsLock } = input;
   const [portion] = run.portions;
   const draft = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
+  if (showsDebt(run, draft, input)) Object.assign(draft, { mark: "owed" });
   const stored = spilledOf(run, draft, portion?.data.journal ?? run.journal.entries);
   if (stored) Object.assign(draft, { spilled: stored });
   if (run.origin.process.labels && input.labels && !portion) Object.assign(draft, relabel(run, input.labels));
@@ -83,7 +84,18 @@ export function commitOf(run: Run, input: CommitInput): Commit {
  * @param labels as {@link Setting} has them
  */
 export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
-  return needsJournal(run) || (labels === undefined && (markOf(run) ?? run.origin.process.labels) !== undefined);
+  const hasLabel = isOwing(run) || (markOf(run) ?? run.origin.process.labels) !== undefined;
+  return needsJournal(run) || (labels === undefined && hasLabel);
+}
+
+/** A compensation has failed, or a retry has not finished it yet. */
+function isOwing({ owed, data }: Run): boolean {
+  return owed !== undefined || data.retried?.isOwed === true;
+}
+
+/** A node that terminates an open run cannot look behind its codec, so the label must tell it of the debt. */
+function showsDebt(run: Run, { data }: Draft, { hasDebts = false, isEncoded = false }: Setting): boolean {
+  return hasDebts && isEncoded && isOwing(run) && !("result" in data);
 }
 
 function markOf(run: Run): Mark | undefined {

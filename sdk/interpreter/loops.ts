@@ -2,7 +2,7 @@
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
 import { readAs } from "../../protocol/format.js";
-import { isPromiseOf, ownChannels } from "../../protocol/names.js";
+import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
 import { turnEpochNote } from "./epochs.js";
@@ -127,9 +127,14 @@ function disownUnknown(run: Run, ids: ReadonlySet<string>, value: unknown): Loop
   const spared: string[] = [];
   for (const id of ids) {
     if (strings.has(id) || text.includes(JSON.stringify(id).slice(1, -1))) spared.push(id);
-    else for (const chan of isPromiseOf(run.origin.id, id) ? [id] : ownChannels(id)) addName(run, "disowned", chan);
+    else for (const chan of channelsOf(run, id)) addName(run, "disowned", chan);
   }
   return spared.length > 0 ? spared.slice(0, sparedMax) : undefined;
+}
+
+/** @param id that of a child or a promise, or the channel for the answer to a request */
+function channelsOf({ origin }: Run, id: string): readonly string[] {
+  return isPromiseOf(origin.id, id) || isAnswerOf(ownerOf(id) ?? "", id) ? [id] : ownChannels(id);
 }
 
 type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonly string[] };

@@ -171,7 +171,7 @@ export function releaseUnblocked(run: Run): void {
   releaseEffects(run, (op) => !isBlocked?.(op));
 }
 
-/** The operation has made a promise or started a process. In a loop its channels are given up with the iteration. */
+/** The operation has made a promise, started a process or sent a request. In a loop its channels are given up with the iteration. */
 export function use(run: Run, scope: Scope, op: string, id: string): void {
   if (scope.inLoop) run.used.set(op, id);
   if (run.probe?.asked.get(op)?.kind === "spawn") run.probe.spawned.set(op, id);

@@ -1,11 +1,12 @@
 /**
  * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
  */
-import { replyKeyIn } from "../../protocol/ask.js";
+import { answerChannelFor, replyKeyIn } from "../../protocol/ask.js";
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
 import { deletedResult, messageIn, replyChannelOf } from "../../protocol/end.js";
 import { writeRun } from "../../protocol/format.js";
 import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
+import { present } from "../../protocol/frozen/present.js";
 import {
   inboxChannel,
   isAnswerOf,
@@ -76,6 +77,11 @@ export interface Setting {
   readonly atEnd?: readonly CloseItem[] | undefined;
   /** The cluster has limits in its engine. */
   readonly hasTakes?: boolean | undefined;
+  /** The cluster has the features `debts` and `references`. */
+  readonly hasDebts?: boolean;
+  readonly hasReferences?: boolean;
+  /** A codec hides the data and the journal of the run from the nodes. */
+  readonly isEncoded?: boolean;
 }
 
 /** The service takes so many names at once. Other channels stay until `client.collect`. */
@@ -88,19 +94,20 @@ const messagesMax = 512;
 
 export function requestOf(id: string, content: Content, setting: Setting): Request {
   const { labels, notices, atEnd } = setting;
-  const { vars, add, cancel, effects, mark } = content;
+  const { vars, cancel, effects, mark } = content;
+  const add = setting.hasReferences ? content.add : content.add.map(withoutReferences);
   const { data, journal } = content.spilled ?? content;
   const covered = new Map<unknown, "value" | "trace">();
   const makes = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const closes = closesOf(id, content, covered);
   const states = startedBy(id, effects, setting);
   for (const state of states) covered.set(state, "value");
-  const own = ownedBy(id, content);
+  const own = ownedBy(id, content, setting);
   // An answer that is owned and given up at once goes after the retention time, even if the run continues.
   const disown = [...own.filter((chan) => isAnswerOf(id, chan)), ...content.disown];
   for (const one of add.flatMap(({ Cases }) => Cases ?? []))
     if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
-  const newLabels = labels && (withMark(content.labels ?? labels, mark) ?? content.labels);
+  const newLabels = labels && (withMark(content.labels ?? labels, mark, setting.hasDebts) ?? content.labels);
   const body = {
     Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
     ...("failed" in data && { Failed: true }),
@@ -128,6 +135,12 @@ export function plainRequestOf(published: Published, data?: RunningData): Reques
     ...((closes.length > 0 || data === undefined) && { Close: closes, Own: [...published.keys()] }),
   };
   return { body, covered: new Map(closes.map((close) => [close, "value"])) };
+}
+
+/** In an earlier cluster version, a wait for a result means whichever run has the ID. */
+function withoutReferences(select: SelectBody): SelectBody {
+  if (!select.Cases?.some(({ OfRun }) => OfRun !== undefined)) return select;
+  return { ...select, Cases: select.Cases.map((one) => present({ ...one, OfRun: undefined })) };
 }
 
 function withBegun(data: RunningData, begun: readonly JournalEntry[]): RunningData {
@@ -176,9 +189,9 @@ function startedBy(
 
 /**
  * The channels that the service deletes together with the run `id`: its result, its cancellation, its promises, the
- * buffers that it made, its inboxes and streams, and the closed inbox of an object.
+ * buffers that it made, its inboxes and streams, the closed inbox of an object, and the answers to its requests.
  */
-function ownedBy(id: string, { data, add, effects, published }: Content): string[] {
+function ownedBy(id: string, { data, add, effects, published }: Content, { hasReferences }: Setting): string[] {
   const cases = add.flatMap(({ Cases }) => Cases ?? []);
   const awaited = cases.flatMap(({ Op, Chan }) => (Op === caseOps.recv && typeof Chan === "string" ? [Chan] : []));
   const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
@@ -188,6 +201,8 @@ function ownedBy(id: string, { data, add, effects, published }: Content): string
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
     ...closed.filter((chan) => chan === inboxChannel(id) || isAnswerOf(id, chan)),
+    // The answer then outlives the run that gives it.
+    ...(hasReferences ? cases.flatMap((one) => answerChannelFor(one) ?? []) : []),
     // Older clients do not say it when they start a run.
     ...("result" in data ? ownChannels(id) : []),
   ]);

@@ -58,7 +58,7 @@ export interface OtherRun<Output, D extends Shape> {
   /**
    * Sends a request, and waits for the answer.
    * @param options `wait` is the time for the run to take the request, default 10 s. The answer may take longer
-   * @throws Failure if its code refuses; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
+   * @throws Failure if its code refuses, or `gone`; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
    */
   ask<K extends keyof D["requests"] & string>(
     name: K,
@@ -331,7 +331,7 @@ export interface ProcessContext {
   run(id: string): OtherRun<Json, Untyped>;
   /** The handle of the run of `workflow` with this key. */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): OtherRun<Output, D>;
-  /** Waits for the result of the run with this ID. */
+  /** Waits for the result of the run with this ID. For a child whose ID a later run has got, it throws `gone` once. */
   result<T = Json>(id: string): Awaiting<T>;
   /** Cancels another run, even one that starts later. @throws SlctError `closed` if it was cancelled before */
   cancel(id: string, reason?: Json): void;

@@ -15,6 +15,7 @@ import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import { privateChannel, promiseChannel } from "../../protocol/names.js";
+import { caseOps } from "../../protocol/operation.js";
 import { processId, type ProcessRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
@@ -77,7 +78,7 @@ function begin<Input, Output>(
     id,
     op,
     keys: keysOf(op),
-    result: awaiting(scope, instance, resultChannel(id), () => bind(run, id, undefined)),
+    result: awaiting(scope, instance, resultOfRun(id, "spawned"), () => bind(run, id, undefined)),
   };
 }
 
@@ -110,9 +111,10 @@ export function processes(scope: Scope, instance: Instance): Processes {
       if (warning) instance.settings.warn(warning);
       if (process.bound ?? isInPart(scope)) bind(run, id, op);
       if (process.within === undefined) return result;
-      return awaiting(scope, instance, resultChannel(id), () => bind(run, id, undefined), giveUp(process, id, op));
+      const unbind = () => bind(run, id, undefined);
+      return awaiting(scope, instance, resultOfRun(id, "spawned"), unbind, giveUp(process, id, op));
     },
-    result: (id) => awaiting(scope, instance, resultChannel(id)),
+    result: (id) => awaiting(scope, instance, resultOfRun(id, "unread")),
     cancel: (id, reason = null) => {
       bind(run, id, undefined);
       close(scope, instance, cancelChannel(id), reason);
@@ -144,7 +146,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
       const { op } = instance.name(scope, { kind: "promise" });
       const promise = promiseId(id, run.data.seed, op, useEpoch(run, scope));
       use(run, scope, op, promise);
-      return awaiting(scope, instance, promise);
+      return awaiting(scope, instance, { ...cases.recv(promise), id: promise });
     },
     resolve: (promise, value) =>
       close(scope, instance, promise, instance.values.message(value, "the value of a promise")),
@@ -177,19 +179,30 @@ function close(scope: Scope, instance: Instance, chan: ChannelLike<never, unknow
   instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: { Chan, ...Value } }));
 }
 
+/** The receive of the result of one run, although a later run may have its ID. @param OfRun see `CaseBody` */
+export function resultOfRun(
+  run: string,
+  OfRun: "spawned" | "unread" | number,
+): Case<unknown> & { readonly id: string } {
+  const id = resultChannel(run);
+  const one = cases.recv(id);
+  return Object.assign(one, { id, body: () => ({ Op: caseOps.recv, Chan: id, OfRun }) });
+}
+
 /** A promise is a channel, and is settled by closing that channel with a value or an error. */
 function awaiting<T>(
   scope: Scope,
   instance: Instance,
-  id: string,
+  received: Case<unknown> & { readonly id: string },
   onSettled?: () => void,
   limit?: Case<Failed>,
 ): Awaiting<T> {
+  const { id } = received;
   const settled = (result: ResultOut): Settled<T> => {
     onSettled?.();
     return settledOf(id, result, instance);
   };
-  const one: Case<Settled<T>> = { ...cases.recv(id), read: settled, ...(limit && { limit }) };
+  const one: Case<Settled<T>> = { body: received.body, label: received.label, read: settled, ...(limit && { limit }) };
   const read = (outcome: Settled<T>) => {
     if (outcome.ok) return outcome.value;
     throw outcome.error;

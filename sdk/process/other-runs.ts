@@ -1,23 +1,24 @@
 /**
  * `p.run`: the handle through which a workflow signals, asks, awaits and cancels another run.
  */
-import { lastOp, type Scope } from "../interpreter/for-code.js";
+import { lastOp, use, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import { answerIn, askWaitMs, endedText, notTakenText, type Question } from "../../protocol/ask.js";
+import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { answerChannel, requestChannel } from "../../protocol/names.js";
 import { inRound } from "../../protocol/random.js";
 import { after, recv, send, type Case } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { limitMs, type Duration } from "../values/duration.js";
-import { SlctError } from "../values/errors.js";
+import { Failure, readError, SlctError } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import { processId } from "../values/reference.js";
 import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
 import type { OtherRun } from "./context.js";
-import { processes, secret } from "./effects.js";
+import { processes, resultOfRun, secret } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf } from "./thrown.js";
@@ -64,7 +65,9 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const ended = failing(recv(resultChannel(to)), "ended", endedText(to, name));
   const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);
   const late = failing(timer, "not_ready", notTakenText(to, name));
-  const offered = selectIn(scope, instance, { ended, sent: send(Chan, question), late }, { choice: "order" });
+  const sent = withTime(send(Chan, question));
+  use(run, scope, op, answerChannel(to, reply));
+  const offered = selectIn(scope, instance, { ended, sent, late }, { choice: "order" });
   const offerOp = lastOp(scope);
   const offer = await offered;
   if (offer.tag !== "sent") throw offer.error;
@@ -74,11 +77,24 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
     return "why" in answer ? { error: rejectionError(answer) } : { value: restore(values.visible(answer)) };
   };
   const answered = { ...recv(answerChannel(to, reply)), read };
-  const outcome = await selectIn(scope, instance, { answered, ended }, { choice: "order" });
-  if (outcome.tag === "ended") throw outcome.error;
-  // This answer is final, so a retry sends a new request.
+  const readEnd = (result: ResultOut) =>
+    isGoneResult(result.Data, to) ? { error: readError(result.Data.error) } : ended.read(result);
+  const over = { ...resultOfRun(to, offer.takenAt), read: readEnd };
+  const outcome = await selectIn(scope, instance, { answered, over }, { choice: "order" });
+  if (outcome.tag === "over" && !(outcome.error instanceof Failure)) throw outcome.error;
+  // This answer is final, and a run that is gone never gives one. So a retry sends a new request.
   if ("error" in outcome) throw causedBy(outcome.error, op, offerOp, ...causesOf(outcome.error));
   return outcome.value;
+}
+
+/** The case, with the time at which the other run has taken the request. */
+function withTime(sending: Case<unknown>): Case<{ readonly takenAt: number }> {
+  const read = (result: ResultOut) => {
+    // It throws if the channel is closed.
+    sending.read(result);
+    return { takenAt: result.At };
+  };
+  return { ...sending, read };
 }
 
 /** An error in the outcome of a case names its select as the cause, so that a retry repeats that select. */

@@ -43,6 +43,7 @@ import { returnedIn } from "../../protocol/run.js";
 import type { Labels } from "../../protocol/labels.js";
 import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
+import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, hasTakes } from "./admission.js";
@@ -276,11 +277,15 @@ class Activation {
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
     if (wantsJournals(run, this.#labels)) await this.#askForJournals();
     const notices = this.#notices.due(keepsLock);
+    const clusterVersion = this.#holder.client?.clusterVersion ?? firstVersion;
     const commit = commitOf(run, {
       outgoing,
       keepsLock,
       notices,
       hasTakes: hasTakes(this.#state, this.#holder),
+      hasDebts: has(clusterVersion, "debts"),
+      hasReferences: has(clusterVersion, "references"),
+      isEncoded: this.#coding.codecs.length > 0,
       labels: this.#labels,
       callback: this.#state.Callback,
       bound: run.bound,

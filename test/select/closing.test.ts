@@ -55,6 +55,18 @@ test.each([
   expect(after.census()).toEqual(before.census());
 });
 
+test("a restart first gives the old result to all who still wait for it", () => {
+  const engine = open(newestVersion);
+  const chan = "job/result";
+  const value = Buffer.from("1");
+  for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv(chan)]));
+  engine.answer(put("job", [], { own: [chan], close: [{ chan, value }] }));
+  expect(resolved(engine)).toBe(releasedMax);
+  engine.answer(put("job", [recv("c")], { own: [chan], reopen: [chan], ifEnded: "replace" }));
+  expect(seen(engine).filter(({ data }) => data !== undefined)).toHaveLength(many);
+  expect(expire(engine)).toEqual([{ kind: "waking", chan, over: true }]);
+});
+
 test("a select with many cases counts as many", () => {
   const engine = open(newestVersion);
   const cases = Array.from(

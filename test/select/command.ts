@@ -132,6 +132,7 @@ function parseSpawn(line: string, names: Names): SpawnSpec {
   const own = options.get("own");
   return {
     id,
+    ...(options.has("awaited") && { isAwaited: true }),
     ...parseBody(options),
     ...optional("own", own === undefined ? undefined : list(own)),
     selects: parseSelects(words, names, id),

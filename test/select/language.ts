@@ -9,7 +9,18 @@
  * answered (times absolute), `carry` with its `Result` still on it.
  */
 import { respell } from "../../tools/sim/model/spelling.js";
-import type { Bound, CaseSpec, ChanId, Choice, Need, Raw, Ref, Select, SelectSpec } from "../../select/types.js";
+import type {
+  Bound,
+  CaseSpec,
+  ChanId,
+  Choice,
+  Need,
+  Raw,
+  Ref,
+  RunMeant,
+  Select,
+  SelectSpec,
+} from "../../select/types.js";
 
 /** What a line refers to by name. */
 export interface Names {
@@ -83,6 +94,7 @@ const flags: ReadonlySet<string> = new Set([
   "paused",
   "replace",
   "revocable",
+  "awaited",
 ]);
 
 export type Options = ReadonlyMap<string, string>;
@@ -105,6 +117,13 @@ export function parseChan(word: string): ChanId | null {
 
 function parseFrom(words: Words, names: Names): { readonly notBeforeMs?: number } {
   return words.take("from") ? { notBeforeMs: parseTime(words.next(), names) } : {};
+}
+
+/** `of spawned`, `of unread` or `of +3s` */
+function parseRun(words: Words, names: Names): { readonly ofRun?: RunMeant } {
+  if (!words.take("of")) return {};
+  const word = words.next();
+  return { ofRun: word === "spawned" || word === "unread" ? word : parseTime(word, names) };
 }
 
 /** `5`, `100/1m` or `none` */
@@ -145,7 +164,7 @@ export function parseCase(words: Words, names: Names): CaseSpec {
   const op = words.next();
   switch (op) {
     case "recv":
-      return { op, chan: parseChan(words.next()), ...parseFrom(words, names) };
+      return { op, chan: parseChan(words.next()), ...parseFrom(words, names), ...parseRun(words, names) };
     case "send": {
       const chan = parseChan(words.next());
       const bare = words.done || ["|", ";", "from"].includes(words.peek());

@@ -2,7 +2,7 @@
  * The output side of the transcript language: records, outcomes and effects → lines with stable names.
  */
 import type { Answer, Effect, HandOut, Outcome, Refusal } from "../../select/outcome.js";
-import type { Case, Chan, Need, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
+import type { Case, Chan, Need, Owner, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
 
 /** How the transcript calls what has no readable name of its own. */
 export interface Namer {
@@ -94,12 +94,15 @@ export function printWhole(state: State, data: Raw | undefined, entries: readonl
   return lines.join("\n");
 }
 
+function printOwner({ state, untilMs, isUnread, isEarlier }: Owner): string {
+  const name = [state, isUnread && "unread", isEarlier && "earlier"].filter(Boolean).join(":");
+  return untilMs === undefined ? name : `(${name})`;
+}
+
 export function printChannel(chan: Chan, values: readonly string[], waiters: readonly string[]): string {
   const closed = chan.closed ? ` closed${chan.closed.value ? ` with ${fromRaw(chan.closed.value)}` : ""}` : "";
   const held = values.length > 0 ? ` values ${values.join(" ")}` : "";
-  const owners = chan.owners
-    ? ` of ${chan.owners.map(({ state, untilMs }) => (untilMs === undefined ? state : `(${state})`)).join(" ")}`
-    : "";
+  const owners = chan.owners ? ` of ${chan.owners.map(printOwner).join(" ")}` : "";
   return [`${chan.id} buffer ${chan.buffer}${held}${closed}${owners}`, ...waiters].join("\n");
 }
 

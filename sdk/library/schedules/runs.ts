@@ -1,8 +1,9 @@
 /**
  * Process code about the runs of a schedule: looks how they stand, and holds one back until the others have ended.
  */
+import { resultChannel } from "../../../protocol/frozen/names.js";
 import { queuedName } from "../../../protocol/internal.js";
-import { otherwise, type Json } from "../../client.js";
+import { otherwise, recv, type Json } from "../../client.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { ProcessContext } from "../../process/context.js";
@@ -86,7 +87,9 @@ function mayBeOpen(sight: Sight): boolean {
 
 /** Journals of release 0.2.0 have the same two operations. */
 export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
-  const end = await p.select({ over: p.result(id), runs: otherwise() });
+  // A run that has restarted under this ID counts too, so the receive does not name the one that the schedule has started.
+  const over = Object.assign(p.result(id), { body: recv(resultChannel(id)).body });
+  const end = await p.select({ over, runs: otherwise() });
   if (end.tag === "over") return end.ok || end.error.code === "cancelled" ? "over" : "failed";
   // A run that was deleted never has a result.
   const isThere = await exists(p, id);

@@ -10,7 +10,7 @@ import { exits, Stopped } from "../errors.js";
 import { spanText } from "../text.js";
 import type { End } from "./files.js";
 import type { Progress } from "./progress.js";
-import { firstRun, type Source } from "./source.js";
+import { runsOf, type Source } from "./source.js";
 
 const endStatuses = ["completed", "failed", "cancelled", "terminated"] as const;
 
@@ -43,7 +43,11 @@ export async function findGap(
 }
 
 async function hasRunBefore(source: Source, before: number): Promise<boolean> {
-  for (const status of endStatuses) if (await firstRun(source, { status, before, order: "newest" })) return true;
+  for (const status of endStatuses) {
+    // Retention spares a run that owes a compensation, so such a run proves nothing.
+    for await (const run of runsOf(source, { status, before, order: "newest" }))
+      if (run.Problem?.Code !== "owed") return true;
+  }
   return false;
 }
 

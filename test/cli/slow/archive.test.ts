@@ -269,6 +269,22 @@ describe("gaps", () => {
     expect(warnings).toHaveLength(1);
   });
 
+  test("a run that retention spares for its debt hides no gap", async () => {
+    const { cluster, client, run, finish } = stage();
+    const owing = durable("owing", { version: 1 }, (p) => {
+      p.defer(() => Promise.reject(new Failure("no refund")));
+      throw new Failure("no stock");
+    });
+    cluster.worker({ processes: [owing], warn: () => undefined });
+    await client.start(owing, null, { id: "1" });
+    await cluster.advance("2h");
+    await run();
+    await finish("lost");
+    await cluster.advance("8d");
+    expect((await client.getRun("owing/1")).Problem?.Code).toBe("owed");
+    expect(await failureOf(run())).toMatch(/^65 slct: runs that ended after/);
+  });
+
   test("a cluster that is idle for weeks has no gap", async () => {
     const { cluster, run, finish, ids } = stage();
     await finish("a");

@@ -131,6 +131,11 @@ function compareChan(both: Both, engine: Chan, report: Report): void {
   const model = world.chan(engine.id);
   const owners = world.ownersOf(engine.id).map(({ id }) => id);
   same(report, `${engine.id} owners`, ownersOf(records, engine), owners.sort());
+  for (const { state, life, isUnread = false, isEarlier = false } of engine.owners ?? []) {
+    const owner = world.ownersOf(engine.id).find((one) => one.id === state && one.life === life);
+    const reference = owner && (model.references?.get(owner) ?? { isUnread: false, isEarlier: false });
+    if (reference) same(report, `${engine.id} reference of ${state}`, { isUnread, isEarlier }, reference);
+  }
   const values = Array.from({ length: engine.count }, (_, at) => {
     const value = records.values.get(keys.value(engine.id, engine.first + at)) as { readonly data?: Raw } | undefined;
     return textOf(value?.data) ?? null;

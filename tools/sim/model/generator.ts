@@ -10,7 +10,7 @@ import { dataInStateMax } from "../../../select/data.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import { journalOf } from "./journals.js";
-import { conditionOf, debtOf, endTraitsOf, lifeOf, startOf, takeOf } from "./life-draws.js";
+import { conditionOf, debtOf, endTraitsOf, lifeOf, referenceOf, runPartsOf, startOf, takeOf } from "./life-draws.js";
 import { chans, ids } from "./names.js";
 import { digestOf, optional, respell } from "./spelling.js";
 import type { ModelState } from "./records.js";
@@ -73,6 +73,8 @@ function casesOf(context: Context, name: string): readonly CaseSpec[] {
 function selectOf(context: Context, id: string, name: string): SelectSpec {
   const choice = context.random.chance(0.3) ? "order" : "random";
   const cases = casesOf(context, `${context.index}.${name}`);
+  if (context.world.version > 3 && context.random.chance(0.2))
+    return { id, choice, cases: [...cases.slice(0, 1), referenceOf(context.random, context.nowMs)] };
   if (context.world.version < 3 || context.random.chance(0.6)) return { id, choice, cases };
   const others = cases.filter(({ op }) => op !== "default" && context.random.chance(0.4));
   return { id, choice, cases: others.toSpliced(context.random.below(2), 0, takeOf(context.random, context.nowMs)) };
@@ -238,7 +240,7 @@ export function patchOf(context: Context): PatchCommand {
 export function withLife<C extends PutCommand | PatchCommand>({ world, random }: Context, command: C): C {
   if (world.version < 3) return command;
   const life = lifeOf(random, command.id, world.states.get(command.id));
-  const more = { ...life, ...(world.version > 3 && debtOf(random)) };
+  const more = { ...life, ...(world.version > 3 && { ...debtOf(random), ...runPartsOf(random, command.id) }) };
   return { ...command, ...more, digest: command.digest + digestOf(more) };
 }
 

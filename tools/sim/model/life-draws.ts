@@ -1,12 +1,13 @@
 /**
  * The random parts of commands that cluster version 3 adds: takes, limits, changes without a lock, and what ends with a state.
+ * Version 4 adds debts, and references to runs.
  */
-import { owedLabel } from "../../../protocol/frozen/names.js";
+import { owedLabel, resultChannel } from "../../../protocol/frozen/names.js";
 import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../select/command.js";
 import { rawOf } from "../../../select/json.js";
-import type { Closing, Limit, Need, Take } from "../../../select/types.js";
+import type { CaseSpec, Closing, Limit, Need, Take } from "../../../select/types.js";
 import type { Random } from "../../random.js";
-import { chans, ids } from "./names.js";
+import { chans, ids, runs } from "./names.js";
 import type { ModelState } from "./records.js";
 
 /** Three of the states can be limits. Each keeps its period, so the model knows how long a start counts. */
@@ -49,6 +50,27 @@ export function endTraitsOf(random: Random): Traits {
 /** The label that keeps a state from cluster version 4 on, another label, or none. */
 export function debtOf(random: Random): Traits {
   return random.chance(0.3) ? { labels: random.pick([[owedLabel], [owedLabel], ["slct=retrying"], null]) } : {};
+}
+
+/** A receive of the result of a run. */
+export function referenceOf(random: Random, nowMs: number): CaseSpec {
+  const ofRun = random.pick(["spawned", "spawned", "unread", nowMs - random.pick([0, 1_000, 60_000])] as const);
+  return { op: "recv", chan: resultChannel(random.pick(runs)), ofRun };
+}
+
+/** For a PUT or PATCH of the state `id`: it begins or ends as a run, or spawns one. */
+export function runPartsOf(random: Random, id: string): Extras {
+  const child = random.pick(runs);
+  const spawn = [{ id: child, own: [resultChannel(child)], isAwaited: true, selects: [] } as const];
+  const isRun = runs.some((one) => one === id);
+  const chan = resultChannel(id);
+  return {
+    ...(random.chance(0.25) && { spawn }),
+    ...(isRun && random.chance(0.7) && { own: [chan] }),
+    ...(isRun && random.chance(0.2) && { reopen: [chan] }),
+    ...(isRun && random.chance(0.3) && { close: [{ chan, value: rawOf(random.below(100)), ifOpen: true }] }),
+    ...(random.chance(0.05) && { disown: [resultChannel(child)] }),
+  };
 }
 
 function limitOf(random: Random, { fallback }: Need): Limit {

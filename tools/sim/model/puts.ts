@@ -10,6 +10,7 @@ import { changeJournal } from "./journals.js";
 import { forgetFailures, hasEnded, resume } from "./ends.js";
 import { endLease } from "./leases.js";
 import { placesOf, releaseNamed } from "./places.js";
+import { freeForRun, goneValue, refer } from "./references.js";
 import { objectTo, settle, type Objections } from "./rules.js";
 import { deliver, explainsRefusal, inheritanceOf, meetsConditions, reopen } from "./starts.js";
 import { accept, canon, putOf, type Verdict } from "./verdict.js";
@@ -44,12 +45,19 @@ function writeTraits(state: ModelState, { limit, atEnd, resumeOn, labels }: Trai
   if (resumeOn !== undefined) state.resumeOn = resumeOn ?? undefined;
 }
 
-export function registerAll(world: World, state: ModelState, specs: readonly SelectSpec[]): void {
+/** @param spawning the IDs that the same request spawns afterwards */
+export function registerAll(
+  world: World,
+  state: ModelState,
+  specs: readonly SelectSpec[],
+  spawning: readonly string[] = [],
+): void {
   for (const spec of specs) {
     const cases = spec.cases.map((one) => settle(one, world.nowMs));
     const select = { id: spec.id, choice: spec.choice, cases };
     state.selects.push(select);
-    world.register(state, select);
+    const gone = spec.cases.map((one) => goneValue(world, state, one, spawning));
+    world.register(state, select, gone);
   }
 }
 
@@ -135,11 +143,10 @@ function ownedBy({ version }: World, { own = [] }: { readonly own?: readonly str
 function spawnAll(world: World, parent: ModelState, specs: readonly SpawnSpec[]): readonly Spawned[] {
   return specs.map((spec) => {
     const made = !world.states.has(spec.id);
-    if (made) {
-      const child = create(world, spec);
-      for (const id of ownedBy(world, spec)) for (const owner of [child, parent]) world.own(owner, id);
-      registerAll(world, child, spec.selects);
-    }
+    const child = made ? create(world, spec) : undefined;
+    if (child) for (const id of ownedBy(world, spec)) for (const owner of [child, parent]) world.own(owner, id);
+    if (spec.isAwaited) refer(world, parent, spec.id);
+    if (child) registerAll(world, child, spec.selects);
     return { id: spec.id, made };
   });
 }
@@ -224,13 +231,14 @@ function write(
   for (const one of command.make ?? []) make(world, one);
   for (const { chan, value } of command.close ?? []) world.close(chan, textOf(value));
   for (const one of [...(known ? [] : [command]), ...(command.spawn ?? []).filter(({ id }) => !world.states.has(id))])
-    for (const id of ownedBy(world, one)) world.free(id, one.id);
+    for (const id of ownedBy(world, one)) freeForRun(world, id, one.id);
   for (const id of ownedBy(world, command)) world.own(state, id);
   const listed = command.kind === "put" ? command.selects : (command.add ?? []);
   registerAll(
     world,
     state,
     listed.filter((spec) => !state.selects.some((select) => select.id === spec.id)),
+    command.spawn?.map(({ id }) => id),
   );
   const spawned = spawnAll(world, state, command.spawn ?? []);
   if (world.version > 1) for (const id of command.disown ?? []) world.disown(state, id);

@@ -71,6 +71,8 @@ export interface ModelChan {
   closed?: { readonly value: Value };
   /** The channel goes with the last of them. One that has given it up counts until this time. */
   owners?: ReadonlyMap<ModelState, number>;
+  /** Those of them that have spawned the run whose result it has, or an earlier one. */
+  references?: ReadonlyMap<ModelState, { isUnread: boolean; readonly isEarlier: boolean }>;
 }
 
 /** A parked case. */

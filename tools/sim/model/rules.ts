@@ -15,6 +15,7 @@ export type Objections = Set<ErrorCode>;
 
 /** The case as it is stored: `after` counts from the time of the entry. */
 export function settle(spec: CaseSpec, nowMs: number): Case {
+  if ("ofRun" in spec) return { op: "recv", chan: spec.chan };
   if (spec.op !== "time") return spec;
   return spec.form.kind === "after"
     ? { op: "time", form: spec.form, deadlineMs: nowMs + spec.form.afterMs }

@@ -28,11 +28,12 @@ export function inheritanceOf(old: ModelState, { inherit: prefix }: PutCommand):
 
 export function reopen(world: World, { id: state, reopen: chans = [] }: PutCommand | PatchCommand): void {
   for (const id of chans) {
-    const { closed, owners = [] } = world.chan(id);
+    const { closed, owners = [], references = [] } = world.chan(id);
     if (!closed) continue;
     const others = [...owners].filter(([one]) => one.id !== state && world.ownersOf(id).includes(one));
     world.chans.delete(id);
-    if (others.length > 0) world.chans.set(id, { ...world.chan(id), owners: new Map(others) });
+    const kept = new Map([...references].filter(([one]) => others.some(([owner]) => owner === one)));
+    if (others.length > 0) world.chans.set(id, { ...world.chan(id), owners: new Map(others), references: kept });
   }
 }
 

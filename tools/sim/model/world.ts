@@ -107,7 +107,9 @@ export class World {
     const chan = this.chan(id);
     const inherited = this.#inherited(id, state.id);
     const others = [...(chan.owners ?? [])].filter(([one]) => !inherited.includes(one));
-    this.chans.set(id, { ...chan, owners: new Map([...others, [state, Infinity]]) });
+    const isNew = chan.owners?.get(state) !== Infinity;
+    const references = new Map([...(chan.references ?? [])].filter(([one]) => !isNew || one !== state));
+    this.chans.set(id, { ...chan, owners: new Map([...others, [state, Infinity]]), references });
   }
 
   disown(state: ModelState, id: string): void {
@@ -163,13 +165,18 @@ export class World {
     return "notBeforeMs" in one && one.notBeforeMs !== undefined && one.notBeforeMs > this.nowMs;
   }
 
-  /** Like Go's select: takes a ready case, else the default case, else waits on all cases. */
-  register(state: ModelState, select: ModelSelect): void {
+  /**
+   * Like Go's select: takes a ready case, else the default case, else waits on all cases.
+   * @param gone by position, the values of the receives whose run is gone
+   */
+  register(state: ModelState, select: ModelSelect, gone: readonly Value[] = []): void {
     this.touched.add(state);
-    const ready = select.cases.flatMap((_, at) => (this.#ready(select, at) ? [at] : []));
+    const ready = select.cases.flatMap((_, at) => (gone[at] !== undefined || this.#ready(select, at) ? [at] : []));
     const first = ready[0];
     if (first !== undefined) {
-      this.#run(state, select, select.choice === "order" ? first : this.choose(state, select, ready));
+      const at = select.choice === "order" ? first : this.choose(state, select, ready);
+      if (gone[at] === undefined) this.#run(state, select, at);
+      else this.resolve(state, select, at, { ok: false, closed: true, data: gone[at] });
       return;
     }
     const otherwise = select.cases.findIndex((one) => one.op === "default");
@@ -246,9 +253,11 @@ export class World {
     at: number,
     how: Pick<ModelResult, "ok" | "data" | "closed" | "error">,
   ): void {
-    const op = select.cases[at]?.op;
-    demand(op && !select.result, `${state.id}/${select.id} resolves twice`);
-    select.result = { case: at, op, ...how, atMs: this.nowMs, index: this.index };
+    const one = select.cases[at];
+    demand(one && !select.result, `${state.id}/${select.id} resolves twice`);
+    select.result = { case: at, op: one.op, ...how, atMs: this.nowMs, index: this.index };
+    const reference = one.op === "recv" && how.closed && this.chan(one.chan ?? "").references?.get(state);
+    if (reference) reference.isUnread = false;
     this.forget(select);
     this.touched.add(state);
     if (!state.anonymous) return;
