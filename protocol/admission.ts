@@ -14,8 +14,8 @@ import { writtenPart } from "./names.js";
 import { caseOps } from "./operation.js";
 import type { NeedBody, PatchBody, SelectBody, RunNeed } from "./requests.js";
 import { prioritySelect, readRetrySelect, startSelect, taskOp } from "./run.js";
-import type { Queued, StoredData } from "./run.js";
-import { attemptPlaces, interruption, namesIn, startOf, startPlaces, takeOf } from "./start.js";
+import type { LeaseDetails, Queued, StoredData } from "./run.js";
+import { attemptPlaces, interruption, namesIn, startNow, startOf, startPlaces, takeOf } from "./start.js";
 
 export interface Arrival {
   readonly state: StateOut;
@@ -58,12 +58,14 @@ export function admit(arrival: Arrival): Decision {
   const results = state.Results.filter(({ Select }) => Select !== prioritySelect);
   if (results.length === 0 && state.Results.length > 0) return { kind: "putBack", patch: {} };
   const wake = wakeOf(state, data);
+  const cancel = results.find(({ Select }) => Select === cancelSelect);
+  if (cancel && hasBegunFirstStep(arrival, wake)) return wake ? begin(arrival, wake) : leaveQueue(arrival);
   // A compensation must not wait for a limit.
   if (wake === undefined || data.retried?.isOwed) return admitted(arrival);
   const isFirst = isFirstStart(arrival, wake);
   const due = isFirst ? needs : needs.filter(({ attempts }) => attempts);
   const isWaiting = isFirst ? due.length > 0 || isTake(wake) : due.length > 0;
-  if (isWaiting && results.some(({ Select }) => Select === cancelSelect)) return leave(arrival, wake);
+  if (isWaiting && cancel) return leave(arrival, wake);
   // A put-back would lose the other results.
   if (results.length > 1) return admitted(arrival);
   return isFirst ? firstStart(arrival, wake) : nextAttempt({ ...arrival, needs: due }, wake);
@@ -80,6 +82,15 @@ function isFirstStart({ data }: Arrival, wake: ResultOut): boolean {
   if (wake.Select !== startSelect || queued?.isAttempt) return false;
   if (queued || data.journal?.every(({ op }) => op !== startSelect)) return true;
   return data.retried !== undefined && !isTake(wake);
+}
+
+/** The first step of a workflow begins before the journal has the start. An interruption must then let the code compensate. */
+function hasBegunFirstStep(arrival: Arrival, wake: ResultOut | undefined): boolean {
+  const { state, data } = arrival;
+  if (data.task || data.journal?.length !== 0 || !state.Selects.some(({ ID }) => ID === startSelect)) return false;
+  const { begun, hidden } = (lostIn(arrival).details ?? {}) as LeaseDetails;
+  const hasRecord = (begun ?? hidden ?? data.retries ?? data.ended?.[0]) !== undefined;
+  return hasRecord || (wake !== undefined && wake.Ok && hasLostWorker(state, wake));
 }
 
 function hasLostWorker({ Attempt = 1 }: StateOut, wake: ResultOut): boolean {
@@ -233,6 +244,12 @@ function begin(arrival: Arrival, wake: ResultOut): Admitted {
     ...(details !== undefined && { LastDetails: details }),
   };
   return admitted({ ...arrival, state: seen });
+}
+
+/** The run has lost its places, and waits for them again. It starts without them, and its interruption fires once more. */
+function leaveQueue(arrival: Arrival): PutBack {
+  const again = arrival.state.Selects.flatMap(({ ID, Cases }) => (ID === cancelSelect ? { ID, Cases } : []));
+  return { kind: "putBack", patch: { Replace: [startSelect], Add: [startNow, ...again] }, data: waiting(arrival) };
 }
 
 /** The run is interrupted before it has started, so its code does not get the start. */

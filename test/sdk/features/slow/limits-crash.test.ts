@@ -1,8 +1,8 @@
 /** Limits, priorities and scopes while workers die. */
 import { expect, test } from "vitest";
 import { activity, implement, process } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../testkit/testing.js";
-import { failureOf } from "../../cluster-fixture.js";
+import { createTestCluster, explore, type TestCluster } from "../../../../testkit/testing.js";
+import { failureOf, until } from "../../cluster-fixture.js";
 import { jobWith } from "../job.js";
 
 test("higher priorities pass first, with a crash at any write", async () => {
@@ -63,4 +63,27 @@ test("a scope cancels what it started, with a crash at any write", async () => {
       expect(ends.map(({ code }) => code)).toEqual([undefined, "cancelled", "cancelled", "timeout"]);
     },
   });
+});
+
+test.for([
+  ["dies", "kill"],
+  ["stops", "stop"],
+] as const)("a cancelled run compensates if its worker %s in its first step", async ([, end], { onTestFinished }) => {
+  const own = createTestCluster();
+  onTestFinished(() => own.close());
+  const did: string[] = [];
+  const order = process("order", { version: 1, concurrency: 1 }, async (p) => {
+    if (p.info.key === "next") return p.sleep("1h");
+    p.defer(() => p.step("refund", () => void did.push("refund")));
+    await p.step("charge", () => (did.length === 0 ? new Promise(() => did.push("charge")) : null));
+  });
+  const first = own.worker({ processes: [order], warn: () => undefined, grace: 0 });
+  const { id } = await own.client.start(order, null, { id: "first" });
+  await until(() => did.length > 0);
+  await own.client.start(order, null, { id: "next" });
+  await first[end]();
+  await own.client.cancel(id);
+  own.worker({ processes: [order] });
+  await own.advance("2m");
+  expect([(await own.client.getRun(id)).Status, did]).toEqual(["cancelled", ["charge", "refund"]]);
 });
