@@ -53,6 +53,11 @@ export function isMessage(id: string): boolean {
   return /^[^/]+\.message\//.test(id);
 }
 
+/** The ID of the object to which this message goes. */
+export function objectOf(message: string, key: string): string {
+  return `${message.slice(0, message.indexOf(".message/"))}/${key}`;
+}
+
 /** Each schedule is an object with this name. */
 export const scheduleName = "slct.schedule";
 

@@ -3,6 +3,7 @@
  */
 import { awakened, sleepersOf } from "../protocol/amend.js";
 import { resultOwner } from "../protocol/frozen/names.js";
+import { isMessage, objectOf } from "../protocol/names.js";
 import { stepNameIn } from "../protocol/operation.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
@@ -83,7 +84,7 @@ async function sleepingBelow(service: Service, top: string): Promise<string[]> {
       const seen = await seeRun(part, id);
       if (id !== top && hasSleeper(seen)) sleeping.push(id);
       const cases = isOpen(seen) ? seen.state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases)) : [];
-      return cases.flatMap(({ Chan }) => resultOwner(Chan) ?? []);
+      return [...cases.flatMap(({ Chan }) => resultOwner(Chan) ?? []), ...(isOpen(seen) ? objectsOf(seen) : [])];
     });
     level = [...new Set(awaited.flat())].filter((id) => !known.has(id));
     for (const id of level) known.add(id);
@@ -91,6 +92,12 @@ async function sleepingBelow(service: Service, top: string): Promise<string[]> {
       throw service.error("too_many", `${top} awaits more than ${awaitedMax} runs. Retry those by a filter instead.`);
   }
   return sleeping.sort();
+}
+
+/** A message waits for its object: for its own handler, or for that of a message before it. */
+function objectsOf({ state, ownId, run }: Seen): string[] {
+  const { key } = (run?.input ?? {}) as { readonly key?: unknown };
+  return isMessage(ownId) && typeof key === "string" ? [objectOf(state.ID, key)] : [];
 }
 
 /** It leaves out the runs that are gone, and those that the token does not cover. */

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
 import { repairsMax, repairText } from "../../../protocol/repair.js";
 import type { Client, Fetch } from "../../../sdk/client.js";
-import { activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.js";
+import { object, activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.js";
 import type { ProcessContext, StepContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "../fixture.js";
@@ -86,6 +86,17 @@ describe("try now", () => {
     await cluster.advance("1m");
     expect(await result()).toEqual(["charge", "pay", null]);
     expect(await client.retry(id, { now: true })).toBe(false);
+  });
+
+  test("reaches the handler of an object", async () => {
+    const account = object("account", { version: 1 }, { initial: () => 0, handlers: { pay: (o) => bank(o) } });
+    cluster.worker({ workflows: account.workflows, warn: () => undefined });
+    await begin((p) => p.call(account.of("ada").pay, null));
+    trouble = undefined;
+    expect((await client.previewRetry(id, { now: true })).Again).toMatchObject([{ ID: "account/ada" }]);
+    await client.retry(id, { now: true });
+    await cluster.untilQuiescent();
+    expect((await client.getRun(id)).Status).toBe("completed");
   });
 
   test("and a resume leave a running step alone", async () => {
