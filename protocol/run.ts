@@ -41,7 +41,7 @@ export interface RunningData extends StoredInput, RunNotes {
   /**
    * Older workers would replay it wrongly.
    * - `0.4`: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value.
-   * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom`, or it has drawn in a later epoch.
+   * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom` or `retried.scheduledAt`, or it has drawn in a later epoch.
    */
   readonly minRelease?: MinRelease | undefined;
   /** Only clients of 0.4.0 write it. */
@@ -193,6 +193,8 @@ export interface Retried {
   /** Fingerprint of the Request-Id, so that a repeated request does not retry the next failure. */
   readonly request?: string;
   readonly forkOf?: string;
+  /** Of a fork whose key has no time: the time for which a schedule has started its original. */
+  readonly scheduledAt?: number;
   /** The step to which a reset has gone back. */
   readonly step?: string | undefined;
   /** It only finishes the compensations that had failed. */

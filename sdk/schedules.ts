@@ -6,11 +6,13 @@
 import type { StateOut, Status } from "../protocol/answers.js";
 import { queuedName } from "../protocol/internal.js";
 import { scheduleName } from "../protocol/names.js";
+import { runKey, timeInKey } from "../protocol/schedule-keys.js";
 import type { Client } from "./client.js";
+import type { OwnContext } from "./process/instance.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
-import { messages, runKey, timeInKey, type Plan } from "./library/schedules/scheduler.js";
+import { messages, type Plan } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
 
 export { scheduler } from "./library/schedules/scheduler.js";
@@ -91,10 +93,10 @@ export function schedules(client: Client): Schedules {
 
 /**
  * The time for which a schedule has started this run, in unix ms, however late the run begins. For a triggered run it is the
- * time of the trigger. It comes from the key of the run, and is undefined for a key without such a time.
+ * time of the trigger. It comes from the key of the run, or for a fork from that of its original. Otherwise it is undefined.
  */
 export function scheduledAt(p: { readonly info: { readonly key: string } }): number | undefined {
-  return timeInKey(p.info.key);
+  return timeInKey(p.info.key) ?? (p as Partial<OwnContext>).instance?.run.data.retried?.scheduledAt;
 }
 
 type Verb = Exclude<keyof Schedules, "list">;

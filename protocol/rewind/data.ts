@@ -3,6 +3,7 @@
  */
 import type { ResultOut } from "../answers.js";
 import { factsOf, readAs, withFacts } from "../format.js";
+import { present } from "../frozen/present.js";
 import { nameIn } from "../operation.js";
 import { startSelect, type Gaps, type Retried, type RunningData, type StoredData } from "../run.js";
 import { shortError } from "../shorten.js";
@@ -63,7 +64,7 @@ const resetError = { message: "the run was reset", code: "reset" };
 
 function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
   const { seen, data, way, startsOver } = plan;
-  const { round = 0, keys = 0, forkOf } = data.retried ?? {};
+  const { round = 0, keys = 0, forkOf, scheduledAt } = data.retried ?? {};
   const isReset = plan.request.verb === "reset";
   const failure = seen.done && "error" in seen.done.result ? seen.done.result.error : undefined;
   return {
@@ -74,7 +75,7 @@ function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
     attempts: data.lastAttempt ?? 0,
     error: isReset || !failure ? resetError : shortError(failure),
     ...(request !== undefined && { request }),
-    ...(forkOf !== undefined && { forkOf }),
+    ...present({ forkOf, scheduledAt }),
     ...(way === "compensate" && { isOwed: true }),
     ...(isReset && { step: stepOf(plan) }),
   };

@@ -10,6 +10,7 @@ import { present } from "../frozen/present.js";
 import { isPrivateTo, ownerOf, typeOf } from "../names.js";
 import { labelOf, labelOfBodies, parseLabel, type CaseShape } from "../operation.js";
 import type { JournalEntry, RunningData } from "../run.js";
+import { timeInKey } from "../schedule-keys.js";
 import { isSpillEntry } from "../spill.js";
 import { withTimeoutOfDefinition } from "./data.js";
 import type { Rewind } from "./rewind.js";
@@ -52,6 +53,7 @@ export function forkedData(
   const isMoved = kept.length > 0 && version !== writtenBy;
   const gaps = { at: kept.length, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
   const hasLoops = Object.keys(loops).length > 0;
+  const scheduledAt = timeInKey(fork.id) === undefined ? (timeInKey(ownId) ?? old.retried?.scheduledAt) : undefined;
   const data: RunningData = {
     ...format,
     process: old.process,
@@ -62,8 +64,9 @@ export function forkedData(
     turn: 0,
     ...optional,
     ...(kept.some(isWork) && { defersFrom: round, minRelease: "0.5" }),
+    ...(scheduledAt !== undefined && { minRelease: "0.5" }),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
-    retried: { round, keys: round, at: nowMs, forkOf: ownId },
+    retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
     ...(hasLoops && { loops }),
     // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
     ...((hasLoops || isMoved || optional.older) && { gaps }),

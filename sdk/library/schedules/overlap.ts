@@ -12,8 +12,8 @@ export interface Run {
   readonly holder?: string;
 }
 
-/** `held`: its holder has not started it. `failed`: a retry can open it again. `gone`: it will never be open. */
-export type Standing = "held" | "open" | "failed" | "gone";
+/** `held`: its holder has not started it. `failed` and `over`: a repair can open it again. `gone`: it will never be open. */
+export type Standing = "held" | "open" | "failed" | "over" | "gone";
 
 export interface Seen extends Run {
   readonly standing: Standing;
@@ -29,8 +29,10 @@ export interface Decision {
 /** The most runs that a schedule watches. Only `allow` has more than a few that are alive. */
 const aliveMax = 30;
 const failedMax = 20;
+/** Nearly every schedule has this many, and looks at each of them before each start. */
+const overMax = 10;
 /** The length at which `allow` shortens its list of runs. */
-export const listedMax = aliveMax + failedMax + 30;
+export const listedMax = aliveMax + failedMax + overMax + 20;
 
 export function isAlive({ standing }: Seen): boolean {
   return standing === "held" || standing === "open";
@@ -56,7 +58,8 @@ export function decide(overlap: Timetable["overlap"] = "skip", earlier: readonly
 /** The runs that can still overlap with a later one. */
 export function watched(runs: readonly Seen[]): Run[] {
   const failed = runs.filter(({ standing }) => standing === "failed").slice(-failedMax);
-  const kept = new Set([...failed, ...runs.filter(isAlive).slice(-aliveMax)]);
+  const over = runs.filter(({ standing }) => standing === "over").slice(-overMax);
+  const kept = new Set([...failed, ...over, ...runs.filter(isAlive).slice(-aliveMax)]);
   return runs
     .filter((run) => kept.has(run))
     .map(({ id, holder, standing }) => (holder === undefined || standing === "failed" ? { id } : { id, holder }));

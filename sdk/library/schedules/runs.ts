@@ -75,7 +75,7 @@ async function standingOf(p: ProcessContext, { id, holder }: Run): Promise<Seen[
   const sight = await lookAt(p, id);
   if (sight === "unknown" && holder === undefined) return "open";
   if (sight === "unknown" || sight === "absent") return isHolding ? "held" : "gone";
-  return sight === "over" ? "gone" : sight;
+  return sight;
 }
 
 /** `unknown`: it has no result, and this worker cannot ask whether it exists. */

@@ -129,3 +129,27 @@ test("a run knows its time, even if it begins late", async () => {
   expect(await resultOf(await cluster.complete(plans.trigger("s")))).toBeCloseTo(Date.parse("2030-01-01T01:30Z"), -4);
   expect(await resultOf((await cluster.client.start(stamp, null)).id)).toBe("none");
 });
+
+test("a fork keeps the time of its original, unless its own key has one", async () => {
+  const stamp = process("stamp", { version: 1 }, (p) => p.step("book", () => scheduledAt(p)));
+  const { client } = cluster;
+  cluster.worker({ processes: [stamp] });
+  const first = await client.start(stamp, null, { id: "s-2030-01-01T01:00:00.000Z" });
+  await client.result(first);
+  const fork = await client.fork(first, { from: "book" });
+  await client.result(fork);
+  await client.reset(fork, "start");
+  await client.result(fork);
+  const runs = [fork, await client.fork(fork), await client.fork(fork, { id: "s-2030-01-01T02:00:00.000Z" })];
+  const times = await Promise.all(runs.map((run) => client.result(run)));
+  expect(times.map((time) => new Date(time ?? 0).getUTCHours())).toEqual([1, 1, 2]);
+});
+
+test("a completed run counts again after a reset", async () => {
+  cluster.worker({ processes });
+  await set("50 min", { cron: "0 * * * *" });
+  await cluster.advance("175 min");
+  await cluster.client.reset("report/s-2030-01-01T01:00:00.000Z", "start");
+  await cluster.advance("70 min");
+  expect(news()).toBe("01-01T01:00 01-01T02:00 01-01T02:55 01-01T04:00");
+});
