@@ -32,6 +32,7 @@ export {
   mismatchOf,
   mustStop,
   nameOperation,
+  noteNamed,
   operationAhead,
   passSpawns,
   refusalOf,

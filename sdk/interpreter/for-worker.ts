@@ -10,6 +10,7 @@ export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
 export { entryOf } from "./journal.js";
 export type { Span } from "./notes.js";
 export type { OpenStep } from "./open.js";
+export { namedToCancel } from "./operations.js";
 export { explained, sizeWarning } from "./payload.js";
 export { fits } from "./portions.js";
 export { doubtfulRefusal, placeOf, refusalIn, remedyFor, rescueOf, type Refusal, type Remedy } from "./refusals.js";

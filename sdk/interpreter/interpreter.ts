@@ -12,7 +12,7 @@ import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
-import { callsOf, cancelBound, releaseEffects, stopThreads } from "./operations.js";
+import { callsOf, cancelBound, noteOwner, releaseEffects, stopThreads } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
@@ -44,6 +44,8 @@ export type Input =
   | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** The service has refused a portion, and may take all changes together. */
   | { readonly kind: "joinPortions" }
+  /** The worker has read a child that the run is about to cancel. With `isForeign`, another run has started it. */
+  | { readonly kind: "childSeen"; readonly id: string; readonly isForeign: boolean }
   // ---- from the code
   /** A schema has accepted the input of the run, or the message that `op` has received. It may have changed it. */
   | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
@@ -78,6 +80,8 @@ export function step(run: Run, input: Input): void {
       return needsJournal(run) ? run.journal.moveApart() : undefined;
     case "hasNewForm":
       return void (run.needsNewWorker = true);
+    case "childSeen":
+      return noteOwner(run, input.id, input.isForeign);
     case "accepted":
       return accepted(run, input.op, input.input);
     case "threw":

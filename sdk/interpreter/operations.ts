@@ -178,9 +178,29 @@ export function use(run: Run, scope: Scope, op: string, id: string): void {
 }
 
 /** The process `id` is cancelled when the operation ends. Without one it goes on. */
-export function bind({ bound }: Run, id: string, op: string | undefined): void {
-  if (op === undefined) bound.delete(id);
-  else bound.set(id, op);
+export function bind({ bound, named }: Run, id: string, op: string | undefined): void {
+  if (op !== undefined) return void bound.set(id, op);
+  bound.delete(id);
+  named.delete(id);
+}
+
+/** The code has given this child its key. */
+export function noteNamed({ named }: Run, id: string): void {
+  named.add(id);
+}
+
+/** The children that the next commits cancel, and that another run may have started. */
+export function namedToCancel({ named, unstored }: Run): string[] {
+  return named.size === 0 ? [] : [...unstored.bound].filter((id) => named.has(id));
+}
+
+/** The worker has looked who has started one of {@link namedToCancel}. */
+export function noteOwner({ named, unstored, portions }: Run, id: string, isForeign: boolean): void {
+  named.delete(id);
+  if (!isForeign) return;
+  unstored.bound.delete(id);
+  for (const [at, portion] of portions.entries())
+    portions[at] = { ...portion, bound: portion.bound.filter((one) => one !== id) };
 }
 
 /** The body of a `p.scope` has returned in time: what it has spawned belongs to the code around it now. */
@@ -328,7 +348,8 @@ export function endOperation(run: Run, path: string): void {
 export function cancelBound(run: Run, prefix: string, isStored = false): void {
   for (const [id, op] of run.bound) {
     if (!op.startsWith(prefix)) continue;
-    if (!isStored) addName(run, "bound", id);
+    if (isStored) run.named.delete(id);
+    else addName(run, "bound", id);
     run.bound.delete(id);
   }
 }

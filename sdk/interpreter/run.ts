@@ -78,6 +78,8 @@ export interface Run {
   readonly stopped: Map<string, Open>;
   /** IDs of called processes that are cancelled when their caller or its iteration ends, with the operation of the call. */
   readonly bound: Map<string, string>;
+  /** IDs of the children with a key from the code that it may still cancel. Another run may have started them. */
+  readonly named: Set<string>;
   /** IDs of the promises and children of iterations that run, by operation. */
   readonly used: Map<string, string>;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
@@ -352,6 +354,7 @@ export function newRun(origin: Origin): Run {
     hasCleanedUp: false,
     stopped: new Map(),
     bound: new Map(),
+    named: new Set(),
     used: new Map(),
     places: new Map(),
     postponed: new Map(),

@@ -2,7 +2,17 @@
  * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
  * take effect when the process is put back.
  */
-import { bind, isInPart, newScope, spawnsOf, use, useEpoch, type Effect, type Scope } from "../interpreter/for-code.js";
+import {
+  bind,
+  isInPart,
+  newScope,
+  noteNamed,
+  spawnsOf,
+  use,
+  useEpoch,
+  type Effect,
+  type Scope,
+} from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import * as cases from "../values/cases.js";
 import type { Case } from "../values/cases.js";
@@ -74,6 +84,7 @@ function begin<Input, Output>(
   const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);
   use(run, scope, op, id);
+  if (key !== undefined) noteNamed(run, id);
   return {
     id,
     op,

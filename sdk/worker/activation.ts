@@ -48,6 +48,7 @@ import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, hasTakes } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
+import { spareForeignChildren } from "./foreign-children.js";
 import type { Arrival, Holder } from "./holder.js";
 import { shortened } from "../../protocol/shorten.js";
 import { stopping } from "../session/held.js";
@@ -272,6 +273,7 @@ class Activation {
   /** @returns false if the service has refused the commit, and the run has another one to offer */
   async #store(keepsLock: boolean): Promise<boolean> {
     const { run } = this.#runner;
+    if (run.unstored.bound.size > 0) await spareForeignChildren(run, this.#holder, this.#runtime);
     const outgoing = this.#outgoing(keepsLock);
     const isOnlyValues = keepsLock && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;

@@ -1,0 +1,33 @@
+/**
+ * A child with a key from the code may have existed before the call. If another run has started it, it belongs to that run, and
+ * does not end with a scope or a map of this one.
+ */
+import { namedToCancel, step, type Run } from "../interpreter/for-worker.js";
+import { isProcessData } from "../../protocol/format.js";
+import { runOf } from "../../protocol/run.js";
+import { decode } from "../values/codec.js";
+import { unless } from "../values/errors.js";
+import type { Holder } from "./holder.js";
+import type { Runtime } from "./runtime.js";
+
+/** Children that are read at the same time. */
+const parallelMax = 16;
+
+/** To be called before a commit, which then cancels only the children of this run. */
+export async function spareForeignChildren(run: Run, holder: Holder, runtime: Runtime): Promise<void> {
+  const ids = namedToCancel(run);
+  for (let at = 0; at < ids.length; at += parallelMax) {
+    const checks = ids.slice(at, at + parallelMax).map(async (id) => {
+      const parent = (await parentOf(id, holder, runtime)) ?? run.origin.id;
+      step(run, { kind: "childSeen", id, isForeign: parent !== run.origin.id });
+    });
+    await Promise.all(checks);
+  }
+}
+
+/** Undefined if the run has no parent, or if this worker cannot read it. */
+async function parentOf(id: string, { client, signal }: Holder, { codecs }: Runtime): Promise<string | undefined> {
+  const state = await client?.getState(id, { journal: false, signal }).catch(unless("not_found", "forbidden"));
+  const data: unknown = state && (await decode(codecs, state.Data).catch(() => undefined));
+  return isProcessData(data) ? runOf(data)?.parent : undefined;
+}

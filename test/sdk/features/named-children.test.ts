@@ -1,0 +1,25 @@
+/** A child with a key from the code may belong to another run. */
+import { expect, test } from "vitest";
+import { Failure, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+const job = process("job", { version: 1 }, (p) => p.sleep("1h"));
+const owner = process("owner", { version: 1 }, (p) => p.call(job, null, { id: "shared" }));
+const keys = ["shared", "own"];
+const fail = (p: ProcessContext) => p.sleep("1s").then(() => Promise.reject(new Failure("down")));
+
+test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+  ["scope", (p) => p.scope((p) => Promise.all([...keys.map((id) => p.spawn(job, null, { id })), fail(p)]))],
+  ["map", (p) => p.map([...keys, ""], (id, p) => (id ? p.call(job, null, { id }) : fail(p)))],
+])("a %s that fails cancels no child that another run has started", async ([, code]) => {
+  const main = process("main", { version: 1 }, code);
+  quietWorker({ processes: [job, owner, main] });
+  for (const caller of [owner, main]) {
+    await cluster.client.start(caller, null);
+    await cluster.advance("1m");
+  }
+  const runs = await Promise.all(keys.map((key) => cluster.client.getRun(`job/${key}`)));
+  expect(runs.map(({ Status }) => Status)).toEqual(["waiting", "cancelled"]);
+});
