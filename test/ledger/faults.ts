@@ -157,4 +157,24 @@ export const faults: Readonly<Record<string, Fault>> = {
     ),
     story: [start],
   },
+  "a forced reset loses a refund that has not been made yet": {
+    broke: "refund-missing",
+    program: main(charge({ undo: { sleep: "10m" } }), declined()),
+    story: [start, { do: "reset", from: 2, insists: true }],
+  },
+  "the dry run of a fork leaves out a running step": {
+    broke: "fork-unannounced",
+    program: main(charge({ seconds: 20 })),
+    story: [start, { do: "fork" }],
+  },
+  "with a codec, the dry run of a reset leaves out a running step": {
+    broke: "charged-twice",
+    program: { ...main(charge({ seconds: 20 })), hasCodec: true },
+    story: [start, { do: "reset" }],
+  },
+  "with a codec, the dry run of a reset leaves out the approval that has met a bug": {
+    broke: "approval-lost",
+    program: { ...main(approval(), { kind: "bug" }), hasCodec: true },
+    story: [start, { do: "approve" }, { do: "terminate" }, { do: "reset" }],
+  },
 };

@@ -35,11 +35,13 @@ export function drawProgram(dice: Dice, theme: Theme): Program {
     bugChance: dice.maybe(theme.bugChance ?? 0, 0.6) ?? 0,
   };
   const main = drawDefinition(style, drawBlock(style, dice.pick(theme.nestings)));
-  const child = startsChild(main) ? drawDefinition(style, dice.maybe(0.45, drawBlock(style, [])) ?? []) : undefined;
+  // Often only the caller or only the child compensates.
+  const below = { ...style, undoChance: dice.pick(theme.undoChances) };
+  const child = startsChild(main) ? drawDefinition(below, dice.maybe(0.45, drawBlock(below, [])) ?? []) : undefined;
   return {
     main,
     child,
-    grandchild: child && startsChild(child) ? drawDefinition(style, []) : undefined,
+    grandchild: child && startsChild(child) ? drawDefinition(below, []) : undefined,
     places: dice.maybe(0.5, 2),
     activityLimit: dice.maybe(0.3, 1),
     migrates: dice.flag(0.6),

@@ -4,7 +4,7 @@
 import type { AgainOut, DroppedOut } from "../../protocol/runs.js";
 import type { Program } from "./case.js";
 import type { Event, EventOf, History, Moment, Output, Run } from "./history.js";
-import { familyOf, isInside, isWithin } from "./paths.js";
+import { familyOf, isInside, isWithin, runOf } from "./paths.js";
 
 /** A rule gives a sentence for each violation. */
 export type Rule = (facts: Facts) => Iterable<string>;
@@ -92,8 +92,11 @@ export class Facts {
     const run = ID === verb.run.ID || verb.verb === "fork" ? verb.run.path : this.#pathOf(ID, verb);
     if (run === undefined) return false;
     if (Kind === "loop" || Kind === "map") return isInside(Kind, path, run);
+    if (Kind !== "step") return false;
+    // A codec hides the name of a step until its worker has stored something, so such an entry stands for any step of the run.
+    if (Name === undefined) return runOf(path) === run;
     // The only step of an activity has the path of its task.
-    return Kind === "step" && (path === `${run}/${Name}` || path === run);
+    return path === `${run}/${Name}` || path === run;
   }
 
   /** The path of the run that had this ID at that moment, or that got it later. */

@@ -59,7 +59,7 @@ async function perform(stage: Stage, command: Command, { insists, losesAnswer }:
     await stage.look();
   }
   if (event.refusal === undefined) return true;
-  if (!insists || !/\bforce\b/i.test(event.refusal.message)) return false;
+  if (!insists || dryRun === undefined || !/\bforce\b/i.test(event.refusal.message)) return false;
   return perform(stage, { ...command, options: { ...options, force: true } }, { losesAnswer });
 }
 

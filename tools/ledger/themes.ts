@@ -13,7 +13,7 @@ export interface Theme {
   readonly nestings: readonly (readonly Kind[])[];
   /** A program picks two of these statements for the inside of its blocks. */
   readonly leaves: readonly Kind[];
-  /** A program picks one of these as the chance that a charge has a refund. */
+  /** `main` and its children each pick one of these as the chance that a charge has a refund. */
   readonly undoChances: readonly number[];
   /** The chances that a refund fails, and that it sleeps first. */
   readonly refundChances?: { readonly fails: number; readonly sleeps: number };
@@ -146,7 +146,7 @@ const inputs: Theme = {
 const retention: Theme = {
   nestings: [["spawn"]],
   leaves: ["charge", "call"],
-  undoChances: [0, 1, 1],
+  undoChances: [0, 1],
   refundChances: { fails: 0.1, sleeps: 0.1 },
   outwaitsRetention: true,
   scenes: [

@@ -13,7 +13,17 @@ export const endRules = {
 } satisfies Record<string, Rule>;
 
 /** The codes with which a verb says no. */
-const refusalCodes = ["bad_request", "busy", "too_large", "not_failed", "not_found", "ended", "exists", "encoded"];
+const refusalCodes = [
+  "bad_request",
+  "busy",
+  "too_large",
+  "not_failed",
+  "not_found",
+  "ended",
+  "exists",
+  "encoded",
+  "owed",
+];
 
 /** At the end, no run waits. */
 function* runHangs(facts: Facts): Iterable<string> {
