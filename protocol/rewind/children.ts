@@ -10,7 +10,7 @@ import { isMessage } from "../names.js";
 import { caseOps, namesChannel, parseLabel } from "../operation.js";
 import { owedBy, planCompensation, retriedRun } from "../owed.js";
 import { childKey } from "../random.js";
-import { startSelect, taskOf, type DoneData, type JournalEntry, type RunningData } from "../run.js";
+import { startSelect, taskOf, type DoneData, type JournalEntry, type RunningData, type StoredData } from "../run.js";
 import type { Seen } from "../summary.js";
 import { exchangeIn, withFailedIterations } from "./values.js";
 
@@ -22,6 +22,8 @@ export interface Child {
   /** The code has given it its key, so the next start may have the same ID. */
   readonly isNamed: boolean;
   readonly isTask: boolean;
+  /** Its caller has taken a place at a limit, which it may have to take again first. */
+  readonly mayLackPlace?: boolean;
 }
 
 /** The children that these entries have started. @param seed that of their parent */
@@ -51,6 +53,16 @@ export function isAwaitedIn(entries: readonly JournalEntry[], id: string): boole
   });
 }
 
+/** Whether the code has got a place at a limit in these entries. */
+export function hasTakeIn(entries: readonly JournalEntry[]): boolean {
+  return entries.some((entry) => {
+    const wait = readAs(entry, "wait");
+    if (wait === undefined) return false;
+    const operation = parseLabel(entry.is);
+    return operation?.kind === "select" && operation.cases[wait.case]?.Op === caseOps.take;
+  });
+}
+
 export type Fate =
   /** It is open or has completed, so the code gets its result. */
   | { readonly is: "stays" }
@@ -68,6 +80,8 @@ export function fateOf(child: Child, seen: Seen, data: RunningData | undefined):
   const { done, ownId } = seen;
   if (done === undefined) return fateOfOpen(seen);
   if (!("error" in done.result)) return { is: "stays" };
+  // A task that continues begins at once. The code starts a new one only when it has its places again.
+  if (child.mayLackPlace && seen.run?.task && !hasOwnPast(seen.run)) return { is: "again" };
   if (done.failed && retriedRun(done)) return { is: "continues" };
   // The run does not decide about another one that it has not started.
   if (child.op === undefined) return { is: "again" };
@@ -119,6 +133,6 @@ export function isWithObject({ done }: Seen, data: RunningData | undefined): boo
 }
 
 /** A new task would lack the keys of this one, its settled step, or the record that its only attempt has begun. */
-function hasOwnPast({ retried, ended = [], aborted = [] }: RunningData): boolean {
+function hasOwnPast({ retried, ended = [], aborted = [] }: StoredData): boolean {
   return Boolean(retried?.keys) || ended.length > 0 || aborted.some(({ once }) => once);
 }

@@ -10,6 +10,7 @@ import {
   childrenIn,
   fateOf,
   fateOfDeleted,
+  hasTakeIn,
   isInterrupted,
   isWithObject,
   owes,
@@ -40,7 +41,8 @@ export interface KeptChild extends Child {
 export async function keptChildren(service: Service, plan: Rewind, settled?: string): Promise<KeptChild[]> {
   const { seen, data, journal, removed, way } = plan;
   const undoAt = way === "compensate" ? journal.findIndex(({ op }) => op === marks.undo) : 0;
-  const started = new Map(unfinishedIn(data.seed, journal).map((child) => [child.id, child]));
+  const mayLackPlace = hasTakeIn(journal);
+  const started = new Map(unfinishedIn(data.seed, journal).map((child) => [child.id, { ...child, mayLackPlace }]));
   const awaited = awaitedBy(plan, started);
   const unsure = unfinishedIn(data.seed, journal.slice(undoAt)).map(({ id }) => id);
   const errors = new Map(removed.map((entry) => [resultOwner(closedChannelOf(entry)), errorOf(entry)]));

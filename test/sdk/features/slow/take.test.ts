@@ -2,9 +2,11 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import * as taking from "../../../../examples/taking.js";
 import {
+  activity,
   after,
   encrypted,
   Failure,
+  implement,
   process,
   recv,
   take,
@@ -189,6 +191,24 @@ describe("a workflow", () => {
     isDown = false;
     await cluster.client.retry("job/1");
     expect(await resultOf()).toEqual([1, 2, 3, 4]);
+  });
+
+  test("lets a failed activity wait for the place of its caller after a retry", async () => {
+    const write = activity<null, null>("tasks", "write");
+    const keys: string[] = [];
+    const attempt = implement(write, (_, { idempotencyKey }) => {
+      if (keys.push(idempotencyKey) === 1) throw new Failure("down");
+      return null;
+    });
+    quietWorker({ activities: [attempt] });
+    await run((p) => p.take("db").then(() => p.call(write, null)));
+    const other = await occupy();
+    await cluster.client.retry("job/1");
+    await cluster.advance("1m");
+    expect(keys).toHaveLength(1);
+    await cluster.client.free(other);
+    await resultOf();
+    expect(keys).toEqual([keys[0], keys[0]]);
   });
 
   describe("that has lost its place by a fork", () => {
