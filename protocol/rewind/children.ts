@@ -104,7 +104,8 @@ function fateOfOpen(seen: Seen): Fate {
 
 /** Of a child that no longer exists. @param error what its caller has got, if it has */
 export function fateOfDeleted({ id, op, isTask }: Child, error: { readonly code?: string } | undefined): Fate {
-  const hasHandlerFailed = isMessage(id) && error && !["cancelled", "timeout", "terminated"].includes(error.code ?? "");
+  const isUnsure = ["cancelled", "timeout", "terminated", "gone"].includes(error?.code ?? "");
+  const hasHandlerFailed = isMessage(id) && error && !isUnsure;
   if (isTask || op === undefined || hasHandlerFailed) return { is: "again" };
   return refused("it has been deleted, so nobody knows what it has done");
 }

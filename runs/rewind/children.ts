@@ -2,6 +2,7 @@
  * Looks at the children of a run that is rewound, and changes none. protocol/rewind/children.ts decides what happens to each.
  */
 import { closedChannelOf, errorOf } from "../../protocol/format.js";
+import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { isMessage } from "../../protocol/names.js";
 import { onlyReceive, parseLabel } from "../../protocol/operation.js";
@@ -94,6 +95,8 @@ export async function lookAt(
   child: Child,
   error?: WrittenError,
 ): Promise<Pick<KeptChild, "fate" | "status">> {
+  // A run that has this ID now is not the child.
+  if (isGoneResult({ error }, child.id)) return { fate: fateOfDeleted(child, error), status: undefined };
   const seen = await seeRun(service, space + child.id).catch(unless("not_found"));
   if (seen === undefined) {
     // Its caller may still find its result.

@@ -163,7 +163,7 @@ const ofRuns = {
   deleted: failure("The awaited run was deleted before its end.", "Check what it has done, and start it again.", fails),
   gone: failure(
     "The run that was started or asked is deleted, or a later run has its ID, and its result is not kept.",
-    "Check what it has done, and start or ask it again.",
+    "Check what it has done. Then retry the caller, for a child with `from` at its call.",
     fails,
   ),
   deadlock: failure("The called object waits for this caller.", "Use `spawn` in place of `call`.", fails),

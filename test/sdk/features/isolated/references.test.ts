@@ -109,6 +109,17 @@ describe("today", () => {
     expect(await outcome()).toBe("own");
   });
 
+  test("the retry of a parent whose child is gone leaves the later run alone, and names the way out", async () => {
+    await begin(waits["its handle"]);
+    isDown = true;
+    await restart();
+    await letGo();
+    expect(await outcome()).toBe("gone");
+    isDown = false;
+    await expect(cluster.client.retry("main/1")).rejects.toThrow(/job\/1.*deleted/);
+    expect((await cluster.client.getRun("job/1")).Status).toBe("failed");
+  });
+
   test("a codec changes nothing", async () => {
     const codec = encrypted(new Uint8Array(16));
     const client = cluster.newClient({ codec });
