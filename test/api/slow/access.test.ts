@@ -226,7 +226,7 @@ describe("fields", () => {
   };
   /** Texts that name neither a state nor a channel, and IDs that must be those of the path. */
   const texts = [
-    ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Select.ID", "Callback.URI"],
+    ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Case.OfRun", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
     ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
     ...[
