@@ -33,7 +33,7 @@ from ._workflows.calls import (
     tell,
 )
 from ._workflows.check import Checked, CheckReport, Finding, check
-from ._workflows.context import defer, info, log, now, random, set_vars, since, uuid
+from ._workflows.context import defer, info, log, now, random, scheduled_at, set_vars, since, uuid
 from ._workflows.definitions import Batch, Debounce, Limit, Schedule, Workflow, workflow
 from ._workflows.execution import Info
 from ._workflows.loops import Done, loop
@@ -113,6 +113,7 @@ __all__ = [
     "request",
     "resolve",
     "result",
+    "scheduled_at",
     "select",
     "send",
     "set_vars",

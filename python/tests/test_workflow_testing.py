@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import functools
 import random
 import threading
 import time
@@ -255,6 +256,36 @@ def test_schedules_batches_and_limits(slct_cluster):
     assert len(client.list(type="tick", status="completed")) == 3
     assert [client.run(one.id).result() for one in client.list(type="insert")] == [6]
     assert [run.get().ended_at - START for run in runs] == [timedelta(minutes=n) for n in (10, 20, 30)]
+
+
+def test_a_fork_keeps_its_scheduled_time_and_a_repair_takes_force(slct_cluster):
+    @slct.step
+    async def note(what: str) -> None:
+        if what == "ship":
+            raise slct.Failure("no truck")
+
+    @slct.workflow(version=1)
+    async def nightly() -> None:
+        slct.set_vars(due=str(slct.scheduled_at()))
+        await note("charge")
+        slct.defer(note, "refund")
+        await slct.inbox("address")
+        await note("ship")
+
+    client = slct_cluster.client
+    slct_cluster.worker([nightly], schedules=[slct.Schedule("usage", nightly, every=3600)])
+    slct_cluster.advance(timedelta(minutes=61))
+    run = client.run(client.list(type="nightly")[0].id)
+    fork = run.fork()
+    run.tell("address", "Main Street")
+    slct_cluster.advance(1)
+    assert run.vars() == fork.vars() == {"due": str(START + timedelta(hours=1))}
+
+    assert run.retry(drop_signals=True, dry_run=True).dropped == [slct.Dropped(run.id, "2", "signal", "address")]
+    for repair in (run.preview_fork, run.fork, functools.partial(run.reset, dry_run=True), run.retry):
+        with pytest.raises(slct.SlctError, match='"force"'):
+            repair(from_="3")
+        repair(from_="3", force=True)
 
 
 @pytest.mark.parametrize("is_async", [True, False])

@@ -1,6 +1,7 @@
 /**
  * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { brokenBy, isOver, iterationOf, passedBy } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import { secret } from "../process/effects.js";
@@ -68,6 +69,7 @@ export class Execution implements RemoteCode {
       ...{ ID: this.id, Workflow: p.info.name, Version: p.info.version, Input: toWire(input), Headers: run.headers },
       Seed: secret(run.data.seed, "code", ""),
       Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
+      ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
     };
     this.#emit({ Start, At: run.nowMs }, this.#branches.main);
   }

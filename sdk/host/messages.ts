@@ -174,6 +174,8 @@ export interface RunStart {
   readonly Headers: ProcessHeaders;
   readonly Seed: string;
   readonly Older: readonly { readonly Version: string; readonly In: string }[];
+  /** Of a fork whose key has no time: the time for which a schedule has started its original. */
+  readonly ScheduledAt?: number;
 }
 
 export interface Answer {

@@ -15,6 +15,7 @@ from .execution import Info
 P = ParamSpec("P")
 
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
+_TIME_IN_KEY = re.compile(r"-(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3})Z(-[\da-f]{8})?$")
 _ORDERED = re.compile(r"[0-9]+([.-][0-9]+)*")
 
 if TYPE_CHECKING:
@@ -57,6 +58,17 @@ def uuid() -> UUID:
 def info() -> Info:
     """Returns the ID, the workflow, the key, the version and the headers of this run."""
     return branch_for("slct.info").execution.info
+
+
+def scheduled_at() -> datetime | None:
+    """Returns the time for which a schedule has started this run, in UTC, however late the run begins.
+
+    A fork has the time of its original. Other runs get None.
+    """
+    execution = branch_for("slct.scheduled_at").execution
+    if found := _TIME_IN_KEY.search(execution.info.key):
+        return datetime.fromisoformat(found[1]).replace(tzinfo=timezone.utc)
+    return None if execution.scheduled_at is None else _EPOCH + timedelta(milliseconds=execution.scheduled_at)
 
 
 def set_vars(**values: object) -> None:

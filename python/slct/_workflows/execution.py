@@ -46,6 +46,7 @@ class Execution:
         self.info = Info(id, workflow.name, id.partition("/")[2], workflow.version, start.get("Headers") or {})
         self.has_thread = not workflow.is_async
         self.seed = start.get("Seed")
+        self.scheduled_at: int | None = start.get("ScheduledAt")
         self.older: list[Wire] = list(start.get("Older") or ())
         self.moved: str | None = None
         self.is_replay = False

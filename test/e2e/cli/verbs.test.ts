@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { workflow } from "../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
 import { has, isWaiting, printed, useStage } from "./stage.js";
 
 const { client, deploy, shell, slct, until } = useStage();
@@ -62,6 +62,24 @@ test.concurrent("the repairs that why suggests for a retrying step work, and sta
   await expect(client().getRun("pay/2")).rejects.toMatchObject({ code: "not_found" });
   expect(await slct("run retry --type pay --force")).toMatchObject({ code: 64, out: "" });
   expect(await outputOf("run show pay/1")).toMatch(/^pay\/1 completed[^]*tried now[^]*settled charge: by phone/);
+});
+
+test.concurrent("a repair takes --force and --drop-signals", async () => {
+  const rental = workflow("rental", { version: 1, signals: { address: z.string() } }, async (p) => {
+    await p.step("charge", () => null);
+    p.defer(() => p.step("refund", () => null));
+    await p.inbox("address");
+    await p.step("ship", () => Promise.reject(new Failure("no truck")));
+  });
+  deploy({ workflows: [rental] });
+  await client().tell(await client().start(rental, null, { id: "1" }), "address", "Main Street");
+  await until("rental/1", ({ Status }) => Status === "failed");
+  expect(await outputOf("run retry rental/1 --drop-signals --dry-run")).toMatch(/signal address .* would be dropped/);
+  for (const verb of ["retry", "reset", "fork"]) {
+    const command = `run ${verb} rental/1 --from ship --dry-run`;
+    expect((await slct(command)).err).toContain('"force"');
+    expect(await outputOf(`${command} --force`)).toMatch(/ship .* new idempotency key\n[^]*may be undone/);
+  }
 });
 
 test.concurrent("the reset that why suggests for changed code continues the run", async () => {

@@ -96,6 +96,8 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await page.getByRole("dialog").getByRole("alert").getByText("order/1045").waitFor();
     await page.getByLabel("ID of the new run").fill("order/copy");
     await press(page, "Fork");
+    await see(page, /Runs again .*check for fraud new.*The dry run is now different/);
+    await press(page, "Fork");
     await see(page, /order.copy .*Forked from order.1044/);
   });
 
@@ -118,6 +120,35 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, /tried now.*settled book.*reset to start/, "Timeline");
     await choose(page, "settled book");
     await see(page, "booked by hand", "Details");
+  });
+
+  test("offers force only after a refusal that names it, and repairs only as its dry run has said", async () => {
+    const rental = process("rental", { version: 1 }, async (p) => {
+      await p.step("charge", () => null);
+      p.defer(() => p.step("refund", () => null));
+      await p.inbox("address");
+      await p.step("ship", () => Promise.reject(new Failure("no truck")));
+    });
+    work({ processes: [rental] });
+    await client().tell(await client().start(rental, null, { id: "1" }), "address", "Main Street");
+    await client().getRun("rental/1", { until: "failed", wait: "30s" });
+    const page = await visit("run/rental/1");
+    await press(page, "Retry…");
+    await see(page, "The run would get 1 signal again.");
+    expect(await page.getByLabel("Force it").count()).toBe(0);
+    await page.getByLabel("Drop the signals").check();
+    await see(page, /The signal address .* would be dropped/);
+    await press(page, "Not now");
+
+    await choose(page, "ship");
+    await press(page, "Reset to here…");
+    await see(page, /has compensated its work.*Go back to its first step/);
+    await press(page, "Reset");
+    await see(page, "Nothing has changed.");
+    await page.getByLabel("Force it").check();
+    await see(page, /Runs again .*rental.1 ship new/);
+    await press(page, "Reset");
+    await see(page, "reset to ship", "Timeline");
   });
 
   test("who else waits on this channel, and who waits for whom?", async () => {

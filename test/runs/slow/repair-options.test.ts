@@ -1,0 +1,71 @@
+/** The options `force` and `dropSignals` reach the rewind from the client, from a handle and over HTTP. */
+import { beforeEach, expect, test } from "vitest";
+import { effectSentences } from "../../../protocol/repair-text.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+
+useTestCluster();
+
+const id = "order/1";
+const order = workflow("order", { version: 1 }, async (p) => {
+  await p.step("charge", () => null);
+  p.defer(() => p.step("refund", () => null));
+  await p.inbox("address");
+  await p.step("ship", () => Promise.reject(new Failure("no truck")));
+});
+
+beforeEach(async () => {
+  const worker = quietWorker({ workflows: [order] });
+  await cluster.client.start(order, null, { id: "1" });
+  await cluster.client.tell(id, "address", "Main Street");
+  await cluster.untilQuiescent();
+  await worker.stop();
+});
+
+async function post(path: string, body: object): Promise<unknown> {
+  const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };
+  const request = { method: "POST", headers, body: JSON.stringify(body) };
+  const response = await cluster.fetch(`http://memory/run/app:order%2F1/${path}`, request);
+  const answer = (await response.json()) as { readonly detail?: string };
+  if (!response.ok) throw new Error(answer.detail);
+  return answer;
+}
+
+const from = "ship";
+
+test.for<[string, (force: boolean) => Promise<unknown>]>([
+  ["client.retry", (force) => cluster.client.retry(id, { from, force })],
+  ["run.retry as a dry run", (force) => cluster.client.run(id).retry({ from, force, dryRun: true })],
+  ["run.reset", (force) => cluster.client.run(id).reset(from, { force })],
+  ["client.fork", (force) => cluster.client.fork(id, { from, force })],
+  ["client.previewFork", (force) => cluster.client.previewFork(id, { from, force })],
+  ...["retry", "reset", "fork", "fork/preview"].map((path): [string, (force: boolean) => Promise<unknown>] => [
+    `POST ${path}`,
+    (Force) => post(path, { From: from, Force }),
+  ]),
+])("%s keeps a refunded charge only with force", async ([, repair]) => {
+  await expect(repair(false)).rejects.toThrow('"force"');
+  expect(await repair(true)).toBeTruthy();
+});
+
+test("a retry by filter takes no force", async () => {
+  const options = { from, force: true };
+  await expect(cluster.client.retry({ type: "order" }, options)).rejects.toThrow("one by one");
+  await expect(cluster.client.changeRuns("retry", { type: "order" }, options)).rejects.toThrow("one by one");
+  expect((await cluster.client.getRun(id)).Status).toBe("failed");
+});
+
+test("a dry run says whether a signal returns", async () => {
+  const sentences = async (dropSignals: boolean) =>
+    effectSentences(await cluster.client.previewRetry(id, { dropSignals }));
+  expect(await sentences(false)).toEqual(["The run would get 1 signal again."]);
+  expect(await sentences(true)).toEqual(["The signal address that order/1 has received at 2 would be dropped."]);
+  expect(await post("retry", { DropSignals: true, DryRun: true })).toMatchObject({ Dropped: [{ Name: "address" }] });
+});
+
+test("a retry by filter drops signals too", async () => {
+  await cluster.client.changeRuns("retry", { type: "order" }, { dropSignals: true });
+  quietWorker({ workflows: [order] });
+  await cluster.untilQuiescent();
+  expect(await cluster.client.getRun(id)).toMatchObject({ Status: "waiting", Now: [{ Name: "address" }] });
+});
