@@ -35,12 +35,14 @@ export function collectCalls({ calls }: Access) {
         if (looked % pageMax === 0) onProgress?.(looked);
         const id = ownerOf(Chan);
         if (id === undefined || Senders + Receivers + Values > 0) continue;
-        // A parent may still ask for this result. The service deletes it together with that parent.
-        if (Owners !== undefined && Chan === resultChannel(id)) continue;
         // Channels are listed in the order of their names, so those of one process mostly follow each other.
         if (id !== owner) [owner, isGone] = [id, !(await calls.hasState(id, options))];
+        if (!isGone) continue;
+        // A parent may still ask for this result. A list also shows channels whose owners are gone, but a read does not.
+        const mayBeOwned = Owners !== undefined && Chan === resultChannel(id);
+        if (mayBeOwned && (await calls.getChannel(Chan, options).catch(unless("not_found")))) continue;
         // Somebody may have begun to wait at the channel, or have deleted it.
-        if (isGone) await calls.deleteChannel(Chan, options).then(() => (deleted += 1), unless("busy", "not_found"));
+        await calls.deleteChannel(Chan, options).then(() => (deleted += 1), unless("busy", "not_found"));
       }
       return deleted;
     },

@@ -93,6 +93,13 @@ describe("today", () => {
     expect(await outcome()).toEqual(["own", "later"]);
   });
 
+  test("a collector deletes a result when its parent is deleted too", async () => {
+    await begin(waits["its handle"]);
+    for (const id of ["job/1", "main/1"]) await cluster.client.deleteState(id, { force: true });
+    await cluster.client.collect("job");
+    expect(await listOf(cluster.client.channels({ prefix: "job/" }))).toEqual([]);
+  });
+
   test("a wait by ID continues until that run starts", async () => {
     await begin((p) => p.result("job/1"));
     expect(await outcome()).toBe("waiting");
