@@ -177,4 +177,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main(approval(), { kind: "bug" }), hasCodec: true },
     story: [start, { do: "approve" }, { do: "terminate" }, { do: "reset" }],
   },
+  "no retry helps a failed grandchild with a fixed ID": {
+    broke: "no-way-out",
+    program: {
+      ...main(refundable(), { kind: "call" }),
+      child: { body: [{ kind: "call", id: "fixed" }] },
+      grandchild: { body: [declined()] },
+    },
+    story: [start],
+  },
 };

@@ -4,7 +4,7 @@
 import type { createClient } from "../../sdk/client.js";
 import type * as schedules from "../../sdk/schedules.js";
 import type * as sdk from "../../sdk/sdk.js";
-import { ratePeriodMs, statementsIn, uses, workflowNames } from "./case.js";
+import { numbersOf, ratePeriodMs, uses, workflowNames } from "./case.js";
 import type { Definition, Program, WorkflowName } from "./case.js";
 import type { Order, Output } from "./history.js";
 import { execute, retry, type Code, type Credit, type Input, type Outside } from "./statements.js";
@@ -39,8 +39,7 @@ export function definitionsOf(build: Build): Definitions {
 /** The first one is `main`. */
 export function workflowsOf(build: Build): sdk.Workflow<Input, Output>[] {
   const { program, version, hasBug, outside } = build;
-  const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
-  const numbers = new Map(statements.map((statement, at) => [statement, at + 1]));
+  const numbers = numbersOf(program);
   const account = accountOf(build);
   const credit = (key: string) => account.of(key).credit;
   const shared = { ...outside, version, hasBug, numbers, bill: billOf(build), credit };

@@ -185,6 +185,12 @@ export function statementsIn(block: Block): Statement[] {
   ]);
 }
 
+/** The number that each statement has in its paths. */
+export function numbersOf(program: Program): ReadonlyMap<Statement, number> {
+  const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
+  return new Map(statements.map((statement, at) => [statement, at + 1]));
+}
+
 /** Whether one of these workflows has a statement of this kind. */
 export function uses(
   program: Program,

@@ -1,7 +1,7 @@
 /**
  * Prints a case for a reader: its program, what happened, the violations, and the command that plays it again.
  */
-import { statementsIn, workflowNames, type Block, type Case, type Program, type Statement } from "./case.js";
+import { numbersOf, workflowNames, type Block, type Case, type Program, type Statement } from "./case.js";
 import type { Event, EventOf, History, Run } from "./history.js";
 import type { Verdict } from "./judge.js";
 
@@ -18,10 +18,10 @@ export function reportOf(played: Case, history: History, verdict: Verdict): stri
 
 /** Each statement has the number that its paths have. */
 function programLines(program: Program): string[] {
-  const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
+  const numbers = numbersOf(program);
   const blockLines = (block: Block, indent: string): string[] =>
     block.flatMap((statement: Statement) => [
-      `${indent}${statement.kind}${statements.indexOf(statement) + 1} ${fieldsOf(statement)}`,
+      `${indent}${statement.kind}${numbers.get(statement)} ${fieldsOf(statement)}`,
       ...("body" in statement ? blockLines(statement.body, `${indent}  `) : []),
       ...("other" in statement ? [`${indent}other`, ...blockLines(statement.other, `${indent}  `)] : []),
     ]);

@@ -1,10 +1,10 @@
 /**
  * Limits, rates and schedules hold across crashes and repairs.
  */
-import { ratePeriodMs, workflowNames, type WorkflowName } from "../case.js";
+import { numbersOf, ratePeriodMs, workflowNames, type WorkflowName } from "../case.js";
 import { before, beginning, between, repeats, type Facts, type Rule } from "../facts.js";
-import { isOpen, isSameRun, lastOfEach, type EventOf, type Moment } from "../history.js";
-import { runOf } from "../paths.js";
+import { isOpen, isSameRun, type EventOf, type Moment } from "../history.js";
+import { nameOf, runOf } from "../paths.js";
 
 export const limitRules = {
   "limit-exceeded": limitExceeded,
@@ -12,6 +12,8 @@ export const limitRules = {
   "rate-exceeded": rateExceeded,
   "schedule-broken": scheduleBroken,
 } satisfies Record<string, Rule>;
+
+type Call = EventOf<"call">;
 
 /** A moment at which a holder was inside a limit. */
 interface Presence extends Moment {
@@ -27,41 +29,39 @@ interface Presence extends Moment {
 function* limitExceeded(facts: Facts): Iterable<string> {
   const { program } = facts;
   const calls = facts.all("call").filter(({ kind, worker }) => kind !== "refund" && worker !== undefined);
-  for (const name of workflowNames) {
-    const own = calls.filter(({ kind, run }) => (kind === "charge" || kind === "mail") && run.startsWith(`${name}/`));
-    const presences = own.map((call) => ({
-      ...call,
-      holder: `${call.run} at ${runOf(call.path)}`,
-      key: keyOf(facts, name, call.run, call),
-    }));
-    yield* overlaps(facts, name, program[name]?.concurrency ?? Infinity, presences);
-  }
-  const inTakes = calls.filter((call) => call.place !== undefined && hasOwnPlace(facts, call));
-  yield* overlaps(
-    facts,
-    "the takes",
-    program.places ?? 1,
-    inTakes.map((call) => ({ ...call, holder: `${call.run} at ${call.place}`, key: "" })),
-  );
-  const bills = calls
-    .filter(({ kind }) => kind === "bill")
-    .flatMap((call) => {
-      const answers = facts.all("answer").filter((answer) => answer.call === call.index);
-      return [call, ...answers].map(({ index, atMs }) => ({
-        index,
-        atMs,
-        holder: `${call.path} in call ${call.index}`,
-        path: call.path,
-        key: "",
-      }));
-    });
-  yield* overlaps(facts, "the activity", program.activityLimit ?? Infinity, bills);
+  for (const name of workflowNames)
+    yield* overlaps(facts, name, program[name]?.concurrency ?? Infinity, inWorkflow(facts, name, calls));
+  yield* overlaps(facts, "the takes", program.places ?? 1, inTakes(facts, calls));
+  yield* overlaps(facts, "the activity", program.activityLimit ?? Infinity, inActivity(facts, calls));
 }
 
-function* overlaps(facts: Facts, name: string, limit: number, presences: readonly Presence[]): Iterable<string> {
-  const stays = [...repeats(presences, ({ holder }) => holder)].filter(
-    ([first, second]) => facts.verbsAt(first.path, first, second).length === 0,
-  );
+function* inWorkflow(facts: Facts, name: WorkflowName, calls: readonly Call[]): Iterable<Presence> {
+  for (const call of calls) {
+    const isOwnStep = (call.kind === "charge" || call.kind === "mail") && call.run.startsWith(`${name}/`);
+    const holder = `${call.run} at ${runOf(call.path)}`;
+    if (isOwnStep) yield { ...call, holder, key: keyOf(facts, name, call.run, call) };
+  }
+}
+
+function* inTakes(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
+  for (const call of calls)
+    if (call.place !== undefined && hasOwnPlace(facts, call))
+      yield { ...call, holder: `${call.run} at ${call.place}`, key: "" };
+}
+
+/** An attempt of the activity holds its place from its call to its answer. */
+function* inActivity(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
+  for (const call of calls.filter(({ kind }) => kind === "bill")) {
+    const answers = facts.all("answer").filter((answer) => answer.call === call.index);
+    const holder = `${call.path} in call ${call.index}`;
+    for (const { index, atMs } of [call, ...answers]) yield { index, atMs, holder, path: call.path, key: "" };
+  }
+}
+
+function* overlaps(facts: Facts, name: string, limit: number, seen: Iterable<Presence>): Iterable<string> {
+  const presences = [...seen];
+  const pairs = [...repeats(presences, ({ holder }) => holder)];
+  const stays = pairs.filter(([first, second]) => facts.verbsAt(first.path, first, second).length === 0);
   for (const { index, path, key } of presences) {
     const others = stays.filter(([first, second]) => first.key === key && first.index < index && index < second.index);
     const holders = others.map(([{ holder }]) => holder);
@@ -74,7 +74,7 @@ function* overlaps(facts: Facts, name: string, limit: number, presences: readonl
  * A task that was called before a verb continues, although its caller may have lost the place. And a worker of 0.4.0 lets the
  * code call an activity before it has taken a lost place again.
  */
-function hasOwnPlace(facts: Facts, call: EventOf<"call">): boolean {
+function hasOwnPlace(facts: Facts, call: Call): boolean {
   if (call.kind !== "bill") return true;
   const task = facts
     .all("look")
@@ -96,18 +96,24 @@ function* placeKept(facts: Facts): Iterable<string> {
     yield "all runs have ended, but the limit of the takes is not free";
 }
 
-/** No more runs begin within a period than the rate allows. A run that passes it while its worker dies begins at a later time. */
+/**
+ * No more runs begin within a period than the rate allows. Only a first step shows when a run begins, because a worker also
+ * enters the code to finish a repair. A run whose worker dies in that step is counted at a later time.
+ */
 function* rateExceeded(facts: Facts): Iterable<string> {
-  const firsts = lastOfEach(facts.all("begin").toReversed(), ({ run, path }) => `${run} ${path}`);
   for (const name of workflowNames) {
-    const begins = firsts.filter(({ run, worker, atMs }) => run.startsWith(`${name}/`) && worker.diedAtMs !== atMs);
+    const { rate, body: [first] = [] } = facts.program[name] ?? {};
+    if (rate === undefined || first?.kind !== "charge") continue;
+    const step = `charge${numbersOf(facts.program).get(first)}`;
+    const calls = facts.all("call").filter(({ path, worker }) => nameOf(path) === step && worker !== undefined);
+    const firstCalls = calls.filter((call) => calls.find(({ key }) => key === call.key) === call);
+    const begins = firstCalls.filter(({ worker, atMs }) => worker?.diedAtMs !== atMs);
     for (const last of begins) {
       const key = keyOf(facts, name, last.run, last);
-      const earlier = before(begins, last).filter(
-        (one) => last.atMs - one.atMs < ratePeriodMs && keyOf(facts, name, one.run, one) === key,
-      );
-      if (earlier.length >= (facts.program[name]?.rate ?? Infinity))
-        yield `${last.run} begins within the period of ${earlier.map(({ run }) => run).join(" and ")}, which exceeds the rate`;
+      const recent = before(begins, last).filter(({ atMs }) => last.atMs - atMs < ratePeriodMs);
+      const rivals = recent.filter((one) => keyOf(facts, name, one.run, one) === key).map(({ run }) => run);
+      if (rivals.length >= rate)
+        yield `${last.run} begins within the period of ${rivals.join(" and ")}, which exceeds the rate`;
     }
   }
 }
