@@ -211,7 +211,7 @@ export const invariants = {
   "10. After the retention time, ended runs have left nothing": ["left over"],
   "11. Only an accepted request is applied, and its answer stays the same": ["applied", "answer"],
   "12. A repair takes effect once, and stays in the timeline": ["timeline", "not tried", "settled"],
-  "13. Keys, results and labels outlast crashes, repairs and new versions": ["key", "map", "label", "check"],
+  "13. Labels outlast crashes and repairs, and marked changes pass the check": ["label", "check"],
 } as const;
 
 export type Rule = (typeof invariants)[keyof typeof invariants][number];

@@ -6,7 +6,7 @@ import type { Client } from "../../../sdk/client.js";
 import { checkRepairs } from "./checks/stored.js";
 import type { Run } from "./model.js";
 import { runPath, type Stage } from "./stage.js";
-import { settledValue, unreachable, type Repair } from "./story.js";
+import { unreachable, type Repair } from "./story.js";
 
 /** @returns whether it was accepted */
 export async function repair(stage: Stage, { id, name }: Pick<Run, "id" | "name">, action: Repair): Promise<boolean> {
@@ -50,7 +50,7 @@ function formsOf(client: Client, id: string, { verb, from = "start" }: Repair): 
     case "try now":
       return { route: "retry", body: { Now: true }, call: (options) => run.retry({ ...options, now: true }) };
     case "settle": {
-      const value = settledValue;
+      const value = "by hand";
       return {
         route: verb,
         body: { Step: from, Value: value },

@@ -103,9 +103,6 @@ export interface Repair extends Pick<Steer, "byHttp" | "from"> {
   readonly verb: "retry" | "try now" | "settle" | "reset" | "resume";
 }
 
-/** What a settled step returns. */
-export const settledValue = "by hand";
-
 export interface OpenAccount {
   readonly kind: "open account";
   readonly key: string;

@@ -1,9 +1,9 @@
 /**
- * The workflow `account`, which has the features that released workers lack: requests, a label from a variable, a map, and runs
+ * The workflow `account`, which has the features that released workers lack: requests, a label from a variable, and runs
  * that move to each new version. Only today's workers serve it.
  */
 import { z } from "zod";
-import { Failure, typed, workflow, type WorkflowContext } from "../../../../sdk/sdk.js";
+import { Failure, typed, workflow, type StepContext, type WorkflowContext } from "../../../../sdk/sdk.js";
 import type { Entry } from "../story.js";
 
 /** An attempt of a step for the entry `n`. */
@@ -14,8 +14,6 @@ export interface EntryFact {
   readonly step: string;
   readonly key: string;
   readonly hasFailed?: boolean;
-  /** What the map has returned. */
-  readonly booked?: readonly unknown[];
 }
 
 interface Build {
@@ -23,8 +21,6 @@ interface Build {
   readonly record: (fact: EntryFact) => void;
 }
 
-/** The items of the map. Each returns itself, and only the second one can fail. */
-export const parts = [0, 1, 2] as const;
 const retry = { attempts: Infinity, first: "40s", max: "40s" };
 
 const declarations = {
@@ -59,25 +55,19 @@ async function serve(p: Context, build: Build, version: number): Promise<boolean
     build.record({ kind: "entry", id, n, step, key, ...more });
     return key;
   };
-  const step = (name: string, more = {}) => p.step(name, ({ idempotencyKey }) => record(name, idempotencyKey, more));
-  const book = (part: number, p: WorkflowContext) =>
-    p.step(
-      "book",
-      ({ idempotencyKey }) => {
-        const hasFailed = part === 1 && (flaw === "stalls" || flaw === "fails") && !build.mended.has(n);
-        record(`book ${part}`, idempotencyKey, { hasFailed });
-        if (hasFailed) throw flaw === "fails" ? new Failure("the book is closed") : new Error("the book is busy");
-        return part;
-      },
-      { retry },
-    );
+  const step = (name: string) => p.step(name, ({ idempotencyKey }) => record(name, idempotencyKey));
+  const book = ({ idempotencyKey }: StepContext) => {
+    const hasFailed = (flaw === "stalls" || flaw === "fails") && !build.mended.has(n);
+    record("book", idempotencyKey, { hasFailed });
+    if (hasFailed) throw flaw === "fails" ? new Failure("the book is closed") : new Error("the book is busy");
+  };
 
   await step("take");
   for (let since = 2; since <= version; since++) if (p.since(since)) await step(`audit ${since}`);
-  const booked = await p.map(parts, book, { concurrency: 2 });
+  await p.step("book", book, { retry });
   p.vars.last = `${n}`;
   await p.sleep("1s");
-  const receipt = await step("confirm", { booked });
+  const receipt = await step("confirm");
   if (next.tag === "note") return true;
   if (flaw === "unwanted") next.refuse("the account is full");
   else next.reply({ n, receipt });

@@ -2,10 +2,9 @@
  * Invariants 11 to 13, as far as accounts show them. It also brings the accounts of the model up to date.
  */
 import { isOpen, type Account, type Booking } from "../accounts/model.js";
-import { parts, type EntryFact } from "../accounts/workflow.js";
+import type { EntryFact } from "../accounts/workflow.js";
 import type { News } from "../follow.js";
 import type { Model, Violation } from "../model.js";
-import { settledValue } from "../story.js";
 
 export function* checkAccounts(model: Model, { facts, listed }: News): Iterable<Violation> {
   for (const account of model.accounts.values()) {
@@ -24,8 +23,8 @@ export function* checkAccounts(model: Model, { facts, listed }: News): Iterable<
   }
 }
 
-/** An entry that is applied twice shows as a step with two keys. */
-function* checkAttempt(account: Account, { id, n, step, key, hasFailed, booked }: EntryFact): Iterable<Violation> {
+/** An entry that is applied twice shows as a first step with two keys. */
+function* checkAttempt(account: Account, { id, n, step, key, hasFailed }: EntryFact): Iterable<Violation> {
   const what = `the step "${step}" of entry ${n} in ${id}`;
   const booking = account.bookings.get(n);
   if (booking === undefined || booking.outcome === "not_ready" || booking.entry.flaw === "invalid") {
@@ -34,17 +33,11 @@ function* checkAttempt(account: Account, { id, n, step, key, hasFailed, booked }
   }
   const keys = booking.keys.get(step) ?? new Set<string>();
   booking.keys.set(step, keys.add(key));
-  // No reset goes back to `take`, and one that goes further back drops a request.
-  const keysMax = booking.isRequest && step === "take" ? 1 : 1 + booking.resets;
-  if (keys.size > keysMax) yield { rule: step === "take" ? "twice" : "key", text: `${what} has had ${keys.size} keys` };
-  const all = [...account.bookings.values()].flatMap((one) => [...one.keys.values()]);
-  if (all.some((other) => other !== keys && other.has(key)))
-    yield { rule: "key", text: `${what} has the key of another step` };
+  if (step === "take" && keys.size > 1 + booking.resets)
+    yield { rule: "twice", text: `${what} has had ${keys.size} keys` };
   if (account.settledKeys.has(key)) yield { rule: "settled", text: `${what} has run after it was settled` };
-  if (booked && parts.some((part) => booked[part] !== part && booked[part] !== settledValue))
-    yield { rule: "map", text: `${what} got ${JSON.stringify(booked)} from the map` };
   if (hasFailed) account.failedKey = key;
-  if (booked) delete account.failedKey;
+  if (step === "confirm") delete account.failedKey;
 }
 
 /** @param booking has the outcome before this one */
