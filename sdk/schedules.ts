@@ -6,13 +6,13 @@
 import type { StateOut, Status } from "../protocol/answers.js";
 import { queuedName } from "../protocol/internal.js";
 import { scheduleName } from "../protocol/names.js";
-import { runKey, timeInKey } from "../protocol/schedule-keys.js";
+import { timeInKey } from "../protocol/schedule-keys.js";
 import type { Client } from "./client.js";
 import type { OwnContext } from "./process/instance.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
-import { messages, type Plan } from "./library/schedules/scheduler.js";
+import { messages, runKey, type Plan } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
 
 export { scheduler } from "./library/schedules/scheduler.js";

@@ -8,7 +8,6 @@ import { inputOf } from "../../values/json.js";
 import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
 import { queuedName } from "../../../protocol/internal.js";
 import { scheduleName } from "../../../protocol/names.js";
-import { runKey } from "../../../protocol/schedule-keys.js";
 import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../process/effects.js";
 import type { OwnContext } from "../../process/instance.js";
@@ -128,6 +127,11 @@ export const scheduler: ObjectDefinition<Handlers> = {
   workflows,
   processes: workflows,
 };
+
+/** @param trigger tells a triggered run from others of the same moment */
+export function runKey(name: string, at: number, trigger?: string): string {
+  return `${name}-${new Date(at).toISOString()}${trigger === undefined ? "" : `-${trigger.slice(0, 8)}`}`;
+}
 
 function planOf(o: Schedule): Plan {
   if (o.state.plan === undefined) throw new Failure(`there is no schedule ${o.key}`, { code: "not_found" });

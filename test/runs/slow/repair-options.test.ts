@@ -22,10 +22,10 @@ beforeEach(async () => {
   await worker.stop();
 });
 
-async function post(path: string, body: object): Promise<unknown> {
+async function post(path: string, body: object, under = "app:order%2F1/"): Promise<unknown> {
   const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };
   const request = { method: "POST", headers, body: JSON.stringify(body) };
-  const response = await cluster.fetch(`http://memory/run/app:order%2F1/${path}`, request);
+  const response = await cluster.fetch(`http://memory/run/${under}${path}`, request);
   const answer = (await response.json()) as { readonly detail?: string };
   if (!response.ok) throw new Error(answer.detail);
   return answer;
@@ -52,7 +52,14 @@ test("a retry by filter takes no force", async () => {
   const options = { from, force: true };
   await expect(cluster.client.retry({ type: "order" }, options)).rejects.toThrow("one by one");
   await expect(cluster.client.changeRuns("retry", { type: "order" }, options)).rejects.toThrow("one by one");
+  await expect(post("retry", { Type: "app:order", Force: true }, "")).rejects.toThrow("one by one");
   expect((await cluster.client.getRun(id)).Status).toBe("failed");
+});
+
+test("a fork over HTTP refuses DryRun, and its preview starts nothing", async () => {
+  await expect(post("fork", { ID: "2", DryRun: true })).rejects.toThrow("/fork/preview");
+  expect(await post("fork/preview", { ID: "2" })).toMatchObject({ ID: "app:order/2", DryRun: true });
+  expect(await cluster.client.hasState("order/2")).toBe(false);
 });
 
 test("a dry run says whether a signal returns", async () => {

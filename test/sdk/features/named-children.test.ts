@@ -11,7 +11,7 @@ const keys = ["shared", "own"];
 const fail = (p: ProcessContext) => p.sleep("1s").then(() => Promise.reject(new Failure("down")));
 
 test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
-  ["scope", (p) => p.scope((p) => Promise.all([...keys.map((id) => p.spawn(job, null, { id })), fail(p)]))],
+  ["scope", (p) => p.scope((p) => Promise.all([...keys.map((id) => p.spawn(job, null, { id }).result), fail(p)]))],
   ["map", (p) => p.map([...keys, ""], (id, p) => (id ? p.call(job, null, { id }) : fail(p)))],
 ])("a %s that fails cancels no child that another run has started", async ([, code]) => {
   const main = process("main", { version: 1 }, code);
