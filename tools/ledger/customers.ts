@@ -42,6 +42,8 @@ export async function schedule(stage: Stage, overlap: Overlap): Promise<void> {
   const { error } = await stage.outcomeOf(sdk.schedules(client).set("tick", stage.main, { tenant: "x" }, options));
   const ids = error ? [] : times.map((time) => `main/tick-${time.toISOString()}`);
   history.add({ is: "scheduled", overlap, ids });
+  // The rule compares the runs of two looks.
+  await stage.look();
 }
 
 export async function tell(stage: Stage, number: number | undefined, count: number): Promise<void> {

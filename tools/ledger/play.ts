@@ -10,7 +10,7 @@ import { Stage } from "./stage.js";
 import { takenLimit } from "./statements.js";
 
 /** After all is fixed, the operator repairs each run at most so many times. */
-export const recoveriesMax = 5;
+const recoveriesMax = 5;
 const roundsMax = 60;
 /** No program sleeps longer. */
 const longestSleepHours = 8 * 24;

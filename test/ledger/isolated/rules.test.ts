@@ -1,0 +1,117 @@
+/**
+ * A rule that catches nothing would pass for ever. So each rule that no case of faults.ts has broken gets a history that is
+ * correct, and must then object to a falsified copy of it.
+ */
+import { expect, test } from "vitest";
+import type { Action, Block, Program } from "../../../tools/ledger/case.js";
+import { History, type Event } from "../../../tools/ledger/history.js";
+import { judge, ruleNames, type RuleName } from "../../../tools/ledger/judge.js";
+import { trialOf } from "../../../tools/ledger/ledger.js";
+import { releases } from "../../sdk/releases.js";
+import { faults } from "../faults.js";
+
+/** Gives the event that the judge gets in place of the true one, or undefined to leave that as it is. */
+type Falsify = (event: Event) => Event | undefined;
+
+interface Forgery {
+  readonly program: Program;
+  readonly story: readonly Action[];
+  readonly falsify?: Falsify;
+  /** The judge is told that the program has these limits. */
+  readonly claims?: Partial<Program["main"]>;
+}
+
+const main = (...body: Block): Program => ({ main: { body } });
+const start: Action = { do: "start", thenWait: "1s" };
+const twoStarts: Action = { do: "start", count: 2 };
+const failing = () => main({ kind: "charge", once: true, fails: "declines" });
+const lasting = () => main({ kind: "charge" }, { kind: "sleep", time: "10m" }, { kind: "charge" });
+const listening = () => main({ kind: "signal", time: "5m" }, { kind: "signal", time: "5m" });
+const refusal = Object.assign(new Error("no"), { code: "bad_request" });
+
+function withOutput(...inputs: readonly string[]): Falsify {
+  const output = inputs.map((input) => ({ input, isOrdered: true }));
+  return (event) => (event.is === "completed" ? { ...event, output } : undefined);
+}
+
+function withDryRun(fields: object): Falsify {
+  return (event) =>
+    event.is === "verb" && event.dryRun ? { ...event, dryRun: { ...event.dryRun, ...fields } } : undefined;
+}
+
+const forgeries: Partial<Record<RuleName, Forgery>> = {
+  "once-repeated": { program: failing(), story: [start], falsify: withDryRun({ Again: [] }) },
+  "key-shared": {
+    program: lasting(),
+    story: [start],
+    falsify: (event) => (event.is === "call" ? { ...event, key: "the same" } : undefined),
+  },
+  "signal-order": {
+    program: listening(),
+    story: [start, { do: "tell", count: 2 }],
+    falsify: withOutput("signal 2", "signal 1"),
+  },
+  "input-twice": {
+    program: listening(),
+    story: [start, { do: "tell", count: 2 }],
+    falsify: withOutput("signal 1", "signal 1"),
+  },
+  "answer-untrue": {
+    program: main({ kind: "request", time: "5m" }),
+    story: [start, { do: "ask" }],
+    falsify: (event) => (event.is === "asked" ? { ...event, answer: "question 2" } : undefined),
+  },
+  "keys-untrue": {
+    program: failing(),
+    story: [start],
+    falsify: withDryRun({ Again: [{ ID: "main/a", Kind: "step", Name: "charge1", Keys: "new" }] }),
+  },
+  "child-unannounced": {
+    program: { ...main({ kind: "call" }), child: lasting().main },
+    story: [start, { do: "reset" }],
+    falsify: withDryRun({ Cancelled: [] }),
+  },
+  "dry-run-differs": {
+    program: lasting(),
+    story: [start, { do: "reset" }],
+    falsify: (event) => (event.is === "verb" ? { ...event, refusal } : undefined),
+  },
+  "limit-exceeded": { program: lasting(), story: [twoStarts], claims: { concurrency: 1 } },
+  "place-kept": {
+    program: main({ kind: "take", body: [] }),
+    story: [start],
+    falsify: (event) => (event.is === "audit" ? { ...event, isFree: false } : undefined),
+  },
+  "rate-exceeded": { program: lasting(), story: [twoStarts], claims: { rate: 1 } },
+  "schedule-broken": {
+    program: lasting(),
+    story: [{ do: "schedule", overlap: "allow" }],
+    falsify: (event) => (event.is === "scheduled" ? { ...event, overlap: "skip" } : undefined),
+  },
+  "retry-refused": {
+    program: failing(),
+    story: [start],
+    falsify: (event) => (event.is === "verb" ? { ...event, dryRun: undefined, refusal } : undefined),
+  },
+  "error-escapes": {
+    program: failing(),
+    story: [start],
+    falsify: (event) => (event.is === "verb" ? { ...event, refusal: new TypeError("a bug") } : undefined),
+  },
+};
+
+test.for(Object.entries(forgeries))("%s objects to a falsified history", async ([rule, forgery]) => {
+  const { program, story, falsify, claims } = forgery;
+  const { history, verdict } = await trialOf({ seed: 1, program, story }, releases);
+  expect([...verdict]).toEqual([]);
+
+  const falsified = new History(() => 0);
+  falsified.events.push(...history.events.map((event) => falsify?.(event) ?? event));
+  const claimed = { ...program, main: { ...program.main, ...claims } };
+  expect([...judge(falsified, claimed).keys()]).toContain(rule);
+});
+
+test("each rule has a fault or a falsified history", () => {
+  const shown = [...Object.values(faults).map(({ broke }) => broke), ...Object.keys(forgeries)];
+  expect(ruleNames.filter((rule) => !shown.includes(rule))).toEqual([]);
+});
