@@ -127,7 +127,7 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
     case "given_back":
       return [{ kind: "watch", id, preface: "remove the cause that the worker names, then" }];
     case "refused":
-      return [{ kind: "resume", id, preface: "let the proxy or the token allow this request, then" }];
+      return [{ kind: "resume", id, preface: "remove the cause of this refusal, then" }];
     case "bug":
       return [{ kind: "resume", id, preface: "correct the code and deploy it, then" }];
     case "too_large":

@@ -68,6 +68,13 @@ function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): R
     return { Code: returned.code, Message, Since: returned.since };
   }
   if (Status !== "pending") return undefined;
+  // A worker of an earlier release does not know the layout.
+  if (run?.minRelease && / is not that of a run$/.test(returned.message))
+    return {
+      Code: "no_version",
+      Message: `The run needs a worker of release ${run.minRelease} or later.`,
+      Since: returned.since,
+    };
   // What the workers serve now is newer than what one of them has lacked.
   if (returned.code === "no_version" && run && workers) return undefined;
   const { code: Code, message, since: Since, op: Op } = returned;

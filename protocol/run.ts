@@ -368,6 +368,8 @@ export type JournalEntry = Notes & Outcome & Received & Epoch;
 export interface Epoch {
   /** `Retried.keys` in the turn that began with this result or iteration. Absent: 0. */
   readonly epoch?: number;
+  /** The code was in a program that knows no epochs, so it has drawn as in the first one. */
+  readonly keepsDraws?: true;
 }
 
 /** What the finished iterations of a loop have received. A rewind that drops the loop returns that to the run. */

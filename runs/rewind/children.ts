@@ -5,7 +5,7 @@ import { closedChannelOf, errorOf } from "../../protocol/format.js";
 import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { isMessage } from "../../protocol/names.js";
-import { onlyReceive, parseLabel } from "../../protocol/operation.js";
+import { labelOf, onlyReceive, parseLabel } from "../../protocol/operation.js";
 import { retriedRun } from "../../protocol/owed.js";
 import {
   childrenIn,
@@ -18,7 +18,7 @@ import {
 } from "../../protocol/rewind/children.js";
 import { unfinishedIn, type Child, type Fate } from "../../protocol/rewind/children.js";
 import type { Rewind } from "../../protocol/rewind/rewind.js";
-import { callerEndedReason, marks, type RunningData, type WrittenError } from "../../protocol/run.js";
+import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../protocol/run.js";
 import type { Seen } from "../../protocol/summary.js";
 import { dropOutline, readOutline } from "../outline.js";
 import { inGroups } from "../repair.js";
@@ -38,6 +38,8 @@ export interface KeptChild extends Child {
   readonly wanted: "certain" | "likely" | "possible";
 }
 
+const stays: Fate = { is: "stays" };
+
 /** @param settled a task whose call gets an outcome by hand */
 export async function keptChildren(service: Service, plan: Rewind, settled?: string): Promise<KeptChild[]> {
   const { seen, data, journal, removed, way } = plan;
@@ -50,14 +52,16 @@ export async function keptChildren(service: Service, plan: Rewind, settled?: str
   const ids = [...new Set([...awaited, ...unsure])].filter((id) => id !== settled);
   const found = await inGroups(service, ids, async (own, id): Promise<KeptChild | undefined> => {
     const child = started.get(id) ?? { id, op: undefined, isNamed: false, isTask: false };
-    const look = lookAt(own, seen.space, child, errors.get(id));
-    const { fate, status } = (awaited.has(id) ? await look : await look.catch(unless("forbidden"))) ?? {};
-    if (fate === undefined) return undefined;
-    // An open child ends by itself, and its caller gets what comes of that.
-    if (awaited.has(id))
-      return { ...child, fate: fate.is === "ending" ? { is: "stays" } : fate, status, wanted: "certain" };
-    const wanted = fate.is === "stays" ? "possible" : await howWanted(own, plan, child, status);
-    return { ...child, status, ...(wanted ? { fate, wanted } : { fate: { is: "stays" }, wanted: "possible" }) };
+    const looking = lookAt(own, seen.space, child, errors.get(id));
+    if (awaited.has(id)) {
+      const { fate, status } = await looking;
+      // An open child ends by itself, and its caller gets what comes of that.
+      return { ...child, status, fate: fate.is === "ending" ? stays : fate, wanted: "certain" };
+    }
+    const look = await looking.catch(unless("forbidden"));
+    if (look === undefined) return undefined;
+    const wanted = look.fate.is === "stays" ? undefined : await howWanted(own, plan, child, look);
+    return { ...child, status: look.status, fate: wanted ? look.fate : stays, wanted: wanted ?? "possible" };
   });
   return found.filter((child) => child !== undefined);
 }
@@ -75,26 +79,27 @@ async function howWanted(
   service: Service,
   { seen, removed }: Rewind,
   { id, isTask }: Child,
-  status: Seen["status"] | undefined,
+  { status, wasCalledOff, endedMs }: Look,
 ): Promise<KeptChild["wanted"] | undefined> {
-  const name = status === undefined ? resultChannel(seen.space + id) : cancelChannel(seen.space + id);
-  const chan = await getChannel(service, name, { value: true });
-  const value = chan?.Closed ? await decode(service, chan.Value) : undefined;
-  const reason = status === undefined ? (value as { error?: WrittenError } | undefined)?.error?.message : value;
-  const isByCaller = reason === callerEndedReason || removed.some(({ is }) => is === `close ${cancelChannel(id)}`);
-  if (isByCaller) return (chan?.ClosedAt ?? Infinity) >= (removed[0]?.t ?? 0) ? "likely" : "possible";
-  // A task also ends when its time is over, or when its caller is terminated.
-  if (isTask && status !== "failed") return status === undefined ? "possible" : "likely";
-  return status === undefined ? "possible" : undefined;
+  const chan = await getChannel(service, cancelChannel(seen.space + id), { value: true });
+  const reason = chan?.Closed ? await decode(service, chan.Value) : undefined;
+  const cancellation = labelOf({ kind: "close", chan: cancelChannel(id) });
+  const isByCaller = wasCalledOff || reason === callerEndedReason || removed.some(({ is }) => is === cancellation);
+  // A task also ends when its call takes too long.
+  if (!isByCaller && !(isTask && status !== "failed")) return status === undefined ? "possible" : undefined;
+  if (!isByCaller && status === undefined) return "possible";
+  return (chan?.ClosedAt ?? endedMs ?? Infinity) >= (removed[0]?.t ?? 0) ? "likely" : "possible";
+}
+
+interface Look extends Pick<KeptChild, "fate" | "status"> {
+  /** Its error says that its caller has cancelled it. Or it finishes a compensation, so that nothing tells why it has ended. */
+  readonly wasCalledOff?: boolean;
+  readonly endedMs?: number | undefined;
 }
 
 /** @param error what its caller has got from it. @throws `encoded` */
-export async function lookAt(
-  service: Service,
-  space: string,
-  child: Child,
-  error?: WrittenError,
-): Promise<Pick<KeptChild, "fate" | "status">> {
+export async function lookAt(service: Service, space: string, child: Child, error?: WrittenError): Promise<Look> {
+  const isCalledOff = (outcome: unknown) => errorMessageOf({ result: outcome })?.startsWith(callerEndedReason) ?? false;
   // A run that has this ID now is not the child.
   if (isGoneResult({ error }, child.id)) return { fate: fateOfDeleted(child, error), status: undefined };
   const seen = await seeRun(service, space + child.id).catch(unless("not_found"));
@@ -103,13 +108,16 @@ export async function lookAt(
     const result = await getChannel(service, resultChannel(space + child.id), { value: true });
     const outcome = result?.Closed ? await decode(service, result.Value) : undefined;
     const hasCompleted = typeof outcome === "object" && outcome !== null && "value" in outcome;
-    return { fate: hasCompleted ? { is: "stays" } : fateOfDeleted(child, error), status: undefined };
+    const fate = hasCompleted ? stays : fateOfDeleted(child, error);
+    return { fate, status: undefined, wasCalledOff: isCalledOff(outcome), endedMs: result?.ClosedAt };
   }
-  if (seen.status === "completed") return { fate: { is: "stays" }, status: seen.status };
+  const { state, status, done, run } = seen;
+  if (status === "completed") return { fate: stays, status };
   if (hasEnded(seen) && !child.isTask) checkReadable(service, seen);
   // The journal of a failed run does not change its fate.
-  const data = seen.done?.run ? undefined : await journalOfEnded(service, seen);
-  return { fate: fateOf(child, seen, data), status: seen.status };
+  const fate = fateOf(child, seen, done?.run ? undefined : await journalOfEnded(service, seen));
+  const wasCalledOff = done ? isCalledOff(done.result) : run?.retried?.isOwed === true;
+  return { fate, status, wasCalledOff, endedMs: done && state.UpdatedAt };
 }
 
 async function journalOfEnded(service: Service, { state, done, run }: Seen): Promise<RunningData | undefined> {

@@ -17,7 +17,8 @@ import { targetOf, type HostedProcess } from "./starts.js";
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyProcess[] {
   const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
   const own: HostedProcess[] = [];
-  for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), { siblings: own }));
+  const common = { siblings: own, ...(!hello.Epochs && { ignoresEpochs: true as const }) };
+  for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), common));
   const library = [
     ...Batches.map(({ Name, Workflow, Version, Options }) => batch(Name, targetOf(own, Workflow, Version), Options)),
     ...Debounces.map(({ Name, Workflow, Version, Options }) =>

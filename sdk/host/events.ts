@@ -6,16 +6,17 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, requestNameIn } from "../../protocol/names.js";
 import { caseOps, parseLabel } from "../../protocol/operation.js";
 import { placeName, type JournalEntry, type Letter } from "../../protocol/run.js";
-import { comingEntries, type Run } from "../interpreter/for-code.js";
+import { comingEntries, drawingEpoch, type Run } from "../interpreter/for-code.js";
 import { readError } from "../values/errors.js";
 import { wireErrorOf } from "./errors.js";
 import type { Answer, Event } from "./messages.js";
 
-export function textOf(event: Event): string {
-  if (!("Op" in event)) return JSON.stringify(event);
+export function textOf(event: Event, epoch: number): string {
+  const Epoch = epoch === 0 ? undefined : epoch;
+  if (!("Op" in event)) return JSON.stringify({ ...event, Epoch });
   const { Op, Branch, Case, At, Value, Headers, Closed, Error } = event;
   const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
-  return JSON.stringify({ Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Error });
+  return JSON.stringify({ Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Error, Epoch });
 }
 
 /**
@@ -31,13 +32,13 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
     if (read.kind === "step" || read.kind === "loop") {
       const { result, error } = read;
       const Value = result?.lost === undefined ? result?.value : undefined;
-      yield `[${textOf({ Op: entry.op, Value, Error: error && wireErrorOf(readError(error)) })}]`;
+      yield `[${textOf({ Op: entry.op, Value, Error: error && wireErrorOf(readError(error)) }, drawingEpoch(entry))}]`;
     } else if (read.kind === "wait" && read.refusal === undefined) {
       const outcome = outcomeOf(run.origin.id, entry, read);
       if (outcome === undefined) return;
       // A select that has refused a value waits again below its own name.
       const Op = entry.op.replace(/\.0\.\d+$/, "");
-      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case, At: nowMs }))}]`;
+      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case, At: nowMs }), drawingEpoch(entry))}]`;
     }
   }
 }

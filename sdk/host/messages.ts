@@ -26,6 +26,7 @@ export interface Hello {
   readonly Concurrency?: number;
   readonly Cached?: number;
   readonly Lease?: number;
+  readonly Epochs?: boolean;
   readonly Resumed?: boolean;
   readonly Attempts?: readonly string[];
   readonly Check?: { readonly Types?: string[]; readonly Ignore?: string[]; readonly Samples?: number };

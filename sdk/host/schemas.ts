@@ -135,7 +135,7 @@ const hello = object(
   {
     ...{ Protocol: { const: protocolVersion }, Schedules: starters, Batches: starters, Debounces: starters },
     ...{ Namespace: name, Concurrency: { ...count, minimum: 1, maximum: concurrencyMax }, Cached: count },
-    ...{ Lease: { ...ms, ...leaseMs }, Resumed: flag, Attempts: listOf(name) },
+    ...{ Lease: { ...ms, ...leaseMs }, Epochs: flag, Resumed: flag, Attempts: listOf(name) },
     Check: object({}, { Types: listOf(name), Ignore: listOf(name), Samples: count }),
   },
 );

@@ -23,7 +23,7 @@ import { readError, writeError } from "../values/errors.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
-import { enterEpoch, newEpochNote } from "./epochs.js";
+import { enterEpoch, newEpoch } from "./epochs.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
@@ -235,7 +235,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   }
   const isLetter = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
-  const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpochNote(run) };
+  const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);
   journal.push(entry);
   addLoad(run, entry);
@@ -243,7 +243,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
 }
 
 function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
-  const entry = Object.assign(outcome, newEpochNote(run));
+  const entry = Object.assign(outcome, newEpoch(run));
   run.retries.delete(entry.op);
   run.ended.delete(entry.op);
   run.journal.push(entry);

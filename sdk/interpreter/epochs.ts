@@ -4,43 +4,51 @@
  * They depend on the epoch of the turn, which is that of the result with which the turn began. Each entry notes it, so a replay
  * of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration notes its epoch too.
  */
-import type { Epoch, JournalEntry } from "../../protocol/run.js";
-import type { Run } from "./run.js";
+import type { Epoch, RunningData } from "../../protocol/run.js";
+import type { Definition, Run } from "./run.js";
 import type { Scope } from "./scope.js";
 
+const firstEpoch: Epoch = {};
+
 /** The note for a result that the code gets for the first time. */
-export function newEpochNote({ data: { retried } }: Run): Epoch {
-  return noteOf(retried?.keys ?? 0);
+export function newEpoch({ data: { retried }, origin }: Run): Epoch {
+  if (!retried?.keys) return firstEpoch;
+  return { epoch: retried.keys, ...(origin.process.ignoresEpochs && { keepsDraws: true }) };
 }
 
-/** The note for an iteration that begins, or a loop that ends, in this turn. */
-export function turnEpochNote(run: Run, scope: Scope): Epoch {
-  return noteOf(epochOf(run, scope));
-}
-
-function noteOf(epoch: number): Epoch {
-  return epoch === 0 ? {} : { epoch };
+/** The note of an entry or an iteration, without its other members. */
+export function epochIn({ epoch, keepsDraws }: Epoch): Epoch {
+  return epoch === undefined ? firstEpoch : { epoch, ...(keepsDraws && { keepsDraws }) };
 }
 
 /** To be called when a turn begins with this entry. */
-export function enterEpoch(run: Run, { epoch = 0 }: JournalEntry): void {
+export function enterEpoch(run: Run, entry: Epoch): void {
   run.results += 1;
-  run.epoch = epoch;
+  run.epoch = epochIn(entry);
 }
 
 /** The epoch of what the code of this scope does now. */
-export function epochOf(run: Run, scope: Scope): number {
+export function epochOf(run: Run, scope: Scope): Epoch {
   for (let around: Scope | undefined = scope; around?.inLoop; around = around.parent)
     if (around.begun?.results === run.results) return around.begun.epoch;
   return run.epoch;
 }
 
-/** As {@link epochOf}, for a value that depends on it. Workers up to 0.4 would make another one, so they must not get the run. */
+/** The epoch for a value that depends on it. Workers up to 0.4 would make another one, so they must not get the run. */
 export function useEpoch(run: Run, scope: Scope): number {
-  const epoch = epochOf(run, scope);
+  const epoch = drawingEpoch(epochOf(run, scope));
   if (epoch === 0 || run.usesEpochs) return epoch;
   run.usesEpochs = true;
   // No step may begin with the value before that is stored.
   if (run.data.minRelease !== "0.5") run.unstored.hasOther = true;
   return epoch;
+}
+
+export function drawingEpoch({ epoch = 0, keepsDraws }: Epoch): number {
+  return keepsDraws ? 0 : epoch;
+}
+
+/** Whether this code would draw other random numbers in its replay than the run has got. */
+export function lacksEpochs({ ignoresEpochs }: Definition, { journal, loops = {} }: RunningData): boolean {
+  return ignoresEpochs === true && [...journal, ...Object.values(loops)].some((one) => drawingEpoch(one) > 0);
 }

@@ -61,5 +61,5 @@ export { beginPart, isInPart, lastOp, newScope, spawnsOf, type Scope } from "./s
 export { selectsMax } from "./selects.js";
 export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
-export { epochOf, useEpoch } from "./epochs.js";
+export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { restartIteration } from "./takeover.js";

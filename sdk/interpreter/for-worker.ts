@@ -5,6 +5,7 @@
  */
 export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";
+export { lacksEpochs } from "./epochs.js";
 export { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "./gaps.js";
 export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
 export { entryOf } from "./journal.js";

@@ -5,7 +5,7 @@ import { readAs } from "../../protocol/format.js";
 import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
-import { turnEpochNote } from "./epochs.js";
+import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope, releaseEffects } from "./operations.js";
 import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
@@ -44,7 +44,7 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
     carry,
     ...notes,
     ...vars,
-    ...turnEpochNote(run, scope),
+    ...epochOf(run, scope),
     ...(received && { received }),
     ...(lostValues !== undefined && { lostValues }),
     ...(spared && { spared }),
@@ -58,7 +58,7 @@ export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: 
   const frame = run.loops.get(op) as LoopFrame;
   scope.loop = op;
   const iteration = newScope(`${op}@${frame.n}`, scope.thread, scope);
-  iteration.begun = { results: run.results, epoch: frame.epoch ?? 0 };
+  iteration.begun = { results: run.results, epoch: epochIn(frame) };
   return { frame, iteration };
 }
 
@@ -145,7 +145,7 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   const mayContinue = !isCancelled(run) || run.slot !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
   const frame = run.loops.get(op);
-  const head = { op, is, ...spanNotes(run, frame?.t), ...turnEpochNote(run, iteration) };
+  const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   const earlier = frame?.spared;
   // A retry of a failed loop begins with the same carry.

@@ -13,6 +13,7 @@ import { sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../
 import type {
   AbortedStep,
   Begun,
+  Epoch,
   LeaseStep,
   Owed,
   Past,
@@ -59,7 +60,7 @@ export interface Run {
   nowMs: number;
   /** How many results the code has got, and the epoch of the last one: see epochs.ts. */
   results: number;
-  epoch: number;
+  epoch: Epoch;
 
   readonly main: Scope;
   /** Operations that have no answer yet. */
@@ -271,6 +272,7 @@ export interface Definition {
   readonly eager?: true;
   readonly isWorkflow?: true;
   readonly isHosted?: true;
+  readonly ignoresEpochs?: true;
   readonly hasNoSteps?: true;
   readonly keepsOlderWays?: true;
 }
@@ -344,7 +346,7 @@ export function newRun(origin: Origin): Run {
     arrived: new Set(),
     nowMs: 0,
     results: 0,
-    epoch: 0,
+    epoch: {},
     main: newScope("", new Cancellation().newThread()),
     open: new OpenOperations(),
     isWide: false,

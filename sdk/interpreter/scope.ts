@@ -5,6 +5,7 @@
  * in the thread that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of an
  * old iteration can be found by their names, and dropped.
  */
+import type { Epoch } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import type { Thread } from "./cancellation.js";
 
@@ -26,7 +27,7 @@ export interface Scope {
   /** It numbers the items of a `p.map`. */
   isMap?: true;
   /** Of an iteration: the number of results that the code had got when it began, and the epoch of that turn. */
-  begun?: { readonly results: number; readonly epoch: number };
+  begun?: { readonly results: number; readonly epoch: Epoch };
 }
 
 /** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */

@@ -53,6 +53,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly isWorkflow?: true;
   /** Its code runs in another program: see sdk/host/. */
   readonly isHosted?: true;
+  /** Its program draws the same random numbers in every epoch. */
+  readonly ignoresEpochs?: true;
   /** Its code gets the reference of a larger value, and not the value. Only a host sets it. */
   readonly readBytesMax?: number;
   /** Fails if the service refuses what it stores. Others are paused until somebody mends them. */

@@ -61,7 +61,8 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
       instance.turns.admit("p.defer");
       if (scope.inLoop)
         throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
-      if (epochOf(run, scope) < (run.data.defersFrom ?? 0)) return;
+      const { epoch = 0 } = epochOf(run, scope);
+      if (epoch < (run.data.defersFrom ?? 0)) return;
       instance.compensations.push({ undo, scope });
       step(run, { kind: "deferred" });
     },

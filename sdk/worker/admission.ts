@@ -5,6 +5,7 @@ import { admit, wakeOf, type Admitted, type Arrival } from "../../protocol/admis
 import type { Json, StateOut } from "../../protocol/answers.js";
 import { has } from "../../protocol/frozen/features.js";
 import { factsOf } from "../../protocol/format.js";
+import { withTimeoutOfDefinition } from "../../protocol/rewind/data.js";
 import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
 import type { Demand } from "../process/limits.js";
@@ -36,7 +37,10 @@ export async function admission(
   runtime: Runtime,
 ): Promise<Admitted | undefined> {
   const mayDiffer =
-    runtime.declarations.limited.length > 0 || stored.defaults !== undefined || factsOf(stored).isUnpinned;
+    runtime.declarations.limited.length > 0 ||
+    stored.defaults !== undefined ||
+    factsOf(stored).isUnpinned ||
+    isMovedUnstarted(stored, runtime);
   const isDue = mayDiffer && wakeOf(state, stored) !== undefined;
   const defined = isDue ? await definedFor(stored, holder, runtime) : { data: stored, needs: [] };
   const isSupported = hasTakes(state, holder);
@@ -64,7 +68,15 @@ async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime):
   const definition = process.task ? process.activityNamed?.(taskOf(accepted)?.activity ?? "") : process;
   const data = process.isHosted && process.limits ? await withInput(found.data, holder, runtime) : found.data;
   const needs = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
-  return { data: accepted, needs, options: definition && optionsOf(definition) };
+  // The timeout of the earlier version stays until the put-back replaces it.
+  const timed = isMovedUnstarted(stored, runtime) && { defaults: withTimeoutOfDefinition(accepted, true).defaults };
+  return { data: { ...accepted, ...timed }, needs, options: definition && optionsOf(definition) };
+}
+
+/** `migrate` moves the run before it has begun. So it does with those of a schedule that names an earlier version. */
+function isMovedUnstarted({ process: name, version, turn, task }: StoredData, { registry }: Runtime): boolean {
+  const code = turn === 0 && !task && version !== "" ? registry.codeFor({ name, version }) : undefined;
+  return code !== undefined && code.version !== version;
 }
 
 /** A host keeps the reference of a large input, but limits read its fields. */

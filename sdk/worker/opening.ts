@@ -1,7 +1,7 @@
 /**
  * Finds the code for a stored process, and restores the process from its journal.
  */
-import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
+import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { write } from "../values/coding.js";
@@ -73,6 +73,11 @@ export async function settingsFor(
   const { client } = holder;
   const read = client && (() => readJournal(state, client, holder.signal));
   const found = runtime.registry.find(await withJournal(data, runtime.codingFor(holder), read));
+  if (lacksEpochs(found.process, found.data))
+    throw new SlctError(
+      "unknown_process",
+      "a newer SDK has continued it after its repair. Upgrade the SDK of this worker",
+    );
   const lack = found.process.lacks?.(found.data.input);
   if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, holder))))
     throw new SlctError("unknown_process", lack);

@@ -151,7 +151,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: open("paused", problem("refused")),
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
-    command: "let the proxy or the token allow this request, then slct run resume order/1",
+    command: "remove the cause of this refusal, then slct run resume order/1",
     page: ["Let the proxy or the token allow this request, then resume order/1."],
   },
   "no attempts left": {

@@ -1,15 +1,15 @@
-/** A retry starts the calls again that the failure of a sibling has cancelled. */
+/** A retry continues the children that the failure of a sibling has cancelled. */
 import { beforeEach, expect, test } from "vitest";
 import { Failure, workflow, type ProcessContext } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 
-useTestCluster({ clusterVersion: 3 });
+useTestCluster();
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 const id = "main/1";
 let keys: Record<string, string[]> = {};
 /** What the next order does to compensate. */
-let refund: "at once" | "soon" | "late" | "fails" | "none";
+let refund: "at once" | "late" | "fails" | "none";
 beforeEach(() => void ([keys, refund] = [{}, "at once"]));
 
 const charge = (p: ProcessContext, name: string) =>
@@ -24,7 +24,7 @@ const shipLate = () => Promise.reject(new Error("no truck"));
 const ordering: Code = async (p) => {
   const how = await charge(p, "order");
   if (how !== "none") p.defer(() => (how === "fails" ? decline(p) : p.step("refund", () => null)));
-  if (how === "soon" || how === "late") p.defer(() => p.sleep(how === "soon" ? "2s" : "1h"));
+  if (how === "late") p.defer(() => p.sleep("1h"));
   await p.sleep("1 day");
 };
 const order = workflow("order", { version: 1 }, ordering);
@@ -60,7 +60,7 @@ test.for<[string, Code]>([
   ["in a loop", (p) => p.loop(0, (_, p) => inMap((p) => p.call(order, null))(p).then(() => 0))],
   ["with an ID", inMap((p) => p.call(order, null, { id: "7" }))],
   ["without a timeline", inMap((p) => p.call(brief, null))],
-])("a child %s gets new keys only if it has compensated", async ([, code]) => {
+])("a child %s charges again only if it has compensated, and then with a new key", async ([, code]) => {
   await begin(code);
   for (const [next, Keys] of [
     ["at once", "new"],
@@ -71,27 +71,26 @@ test.for<[string, Code]>([
     expect(await previewed()).toMatchObject([{ ID: id, Status: "cancelled", Keys }]);
     await retry();
   }
-  expect(charges()).toEqual([0, 1, 2, 2]);
+  expect(charges()).toEqual([0, 1, 2]);
 });
 
-test("a run further down gets new keys, and its caller keeps its own", async () => {
+test("a run further down starts over, and its caller continues", async () => {
   await begin(inMap((p) => p.call(scoped, null)));
   refund = "none";
   await retry();
   await retry();
-  expect(charges()).toEqual([0, 1, 1]);
-  expect(charges("scoped")).toEqual([0, 0, 0]);
+  expect(charges()).toEqual([0, 1]);
+  expect(charges("scoped")).toEqual([0]);
 });
 
-test("a retry waits for a short compensation, and is refused during a long one", async () => {
-  refund = "soon";
-  await begin();
+test("a retried run waits for the compensation of its child", async () => {
   refund = "late";
-  await Promise.all([cluster.client.retry(id), cluster.advance("1m")]);
-  const refused = expect(cluster.client.retry(id)).rejects.toMatchObject({ code: "busy" });
-  await Promise.all([refused, cluster.advance("2h")]);
+  await begin();
+  expect((await cluster.client.previewRetry(id)).Warnings).toEqual([expect.stringContaining("has not ended")]);
   await retry();
-  expect(charges()).toEqual([0, 1, 2]);
+  expect(charges()).toEqual([0]);
+  await cluster.advance("1h");
+  expect(charges()).toEqual([0, 1]);
 });
 
 test("a retry is refused while the child owes its compensation", async () => {

@@ -122,7 +122,7 @@ class Branch:
         self.place = place
         self.count = 0
         self.futures = 0
-        self._random: Random | None = None
+        self._random: tuple[int, Random] | None = None
 
     @property
     def next_op(self) -> str:
@@ -130,9 +130,11 @@ class Branch:
 
     @property
     def random(self) -> Random:
-        if self._random is None:
-            self._random = Random(f"{self.execution.seed} {self.path}")
-        return self._random
+        epoch = self.execution.epoch
+        if self._random is None or self._random[0] != epoch:
+            suffix = f" {epoch}" if epoch else ""
+            self._random = epoch, Random(f"{self.execution.seed} {self.path}{suffix}")
+        return self._random[1]
 
     def here(self) -> str | None:
         return places.here(self.place)

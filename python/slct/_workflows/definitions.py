@@ -293,4 +293,5 @@ class Definitions:
         )
 
     def declare(self) -> Wire:
-        return {"Protocol": 1, "Workflows": [one.declare() for one in self.workflows.values()], **self._others}
+        workflows = [one.declare() for one in self.workflows.values()]
+        return {"Protocol": 1, "Epochs": True, "Workflows": workflows, **self._others}

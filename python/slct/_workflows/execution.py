@@ -47,6 +47,8 @@ class Execution:
         self.has_thread = not workflow.is_async
         self.seed = start.get("Seed")
         self.scheduled_at: int | None = start.get("ScheduledAt")
+        # That of the current event. A reset, a fork and a retry from a step begin a new one.
+        self.epoch = 0
         self.older: list[Wire] = list(start.get("Older") or ())
         self.moved: str | None = None
         self.is_replay = False
@@ -143,6 +145,7 @@ class Execution:
 
     def _take(self, event: Wire) -> None:
         self.now = max(self.now, event.get("At") or 0)
+        self.epoch = event.get("Epoch") or 0
         self.causes, self.interrupted, self._is_timer = [], [], False
         if "Op" in event:
             self._answer(event)

@@ -57,7 +57,7 @@ test("a label follows its variable through a loop, a retry, the end, a fork and 
   expect(await labelAfter(run.tell("invoice", "a"))).toBe("A");
   expect(await labelAfter(run.tell("invoice", "b"))).toBe("B");
   expect(await labelAfter(run.tell("invoice", "fail"))).toBe("B");
-  expect(await labelAfter(run.retry({ from: "begin" }))).toBeUndefined();
+  expect(await labelAfter(run.retry({ from: "begin", dropSignals: true }))).toBeUndefined();
   await run.tell("invoice", "c");
   await labelAfter(run.tell("invoice", "end"));
   const { Runs } = await cluster.client.listRuns({ labels: { invoice: "C" } });

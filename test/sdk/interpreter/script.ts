@@ -89,11 +89,11 @@ export class Script {
   }
 
   #iterate(scope: Scope, loop: Named, chan: string): void {
-    if (!this.run.loops.has(loop.op)) keepCarry(this.run, loop, 0, { value: null });
+    if (!this.run.loops.has(loop.op)) keepCarry(this.run, scope, loop, 0, { value: null });
     const { frame, iteration } = beginIteration(this.run, scope, loop);
     this.#receive(iteration, chan, () => {
       endIteration(this.run, iteration);
-      keepCarry(this.run, loop, frame.n + 1, { value: null });
+      keepCarry(this.run, scope, loop, frame.n + 1, { value: null });
       this.#iterate(scope, loop, chan);
     });
   }

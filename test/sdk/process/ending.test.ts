@@ -8,7 +8,7 @@ import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixtur
 useTestCluster();
 
 describe("loops", () => {
-  test("keep what the body returns, and only that", async () => {
+  test("keep what the body returns, and for a reset a few of the values that it has received", async () => {
     const { id, result } = await start((p) =>
       p.loop({ n: 0, sum: 0 }, async ({ n, sum }, p) => {
         if (n === 3) return p.done(sum);
@@ -19,7 +19,8 @@ describe("loops", () => {
     for (const n of [1, 2]) await cluster.client.send("numbers", n, { wait: "1s" });
     await cluster.untilQuiescent();
     const data = await dataOf(id);
-    expect(data.loops).toEqual({ "1": { n: 2, carry: { n: 2, sum: 3 }, t: cluster.time.now() } });
+    const received = [1, 2].map((Data) => expect.objectContaining({ Chan: "numbers", Data }) as unknown);
+    expect(data.loops).toEqual({ "1": { n: 2, carry: { n: 2, sum: 3 }, t: cluster.time.now(), received } });
     expect(data.journal.map(({ op }) => op)).toEqual(["start"]);
     await cluster.client.send("numbers", 3);
     expect(await result()).toBe(6);

@@ -1,0 +1,176 @@
+/** What a rewind does with children. ../../repeated-children.test.ts has their idempotency keys. */
+import { describe, expect, test } from "vitest";
+import { activity, encrypted, implement, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const childOf = (code: Code, name = "child") => workflow(name, { version: 1 }, code);
+const failLater: Code = (p) => p.sleep("90s").then(() => fragile(p));
+/** The failure of the second item cancels the first. */
+const besideFailure = (call: Code): Code => {
+  return (p) => p.map([call, failLater], (item, p) => item(p)).then(([first]) => first);
+};
+const account = object(
+  "account",
+  { version: 1 },
+  { initial: () => 0, handlers: { add: (o, n: number) => o.sleep("2m").then(() => (o.state += n)) } },
+);
+
+describe.for([{}, { codec: encrypted(new Uint8Array(16)) }])("with the worker options %#", (options) => {
+  test("a retry continues a tree of cancelled children, and repeats none of their work", async () => {
+    const leaf = childOf(async (p) => {
+      await effect(p, "wire");
+      return p.scope((p) => p.call(account.of("a").add, 100));
+    }, "leaf");
+    const middle = childOf((p) =>
+      p.loop(0, async (n, p) => {
+        await effect(p, `round ${n}`);
+        return n === 0 ? 1 : p.done(await p.scope((p) => p.call(leaf, null)));
+      }),
+    );
+    const workflows = [middle, leaf, ...account.workflows];
+    await begin(
+      besideFailure((p) => p.call(middle, null)),
+      { ...options, workflows },
+    );
+    await repair(() => client.retry(id));
+    expect([await outputOf(), did]).toEqual([100, ["round 0", "round 1", "wire", "ship"]]);
+  });
+});
+
+test("a child that the code has cancelled on purpose stays cancelled", async () => {
+  const child = childOf((p) => p.sleep("1h").then(() => effect(p, "too late")));
+  const impatient: Code = (p) => p.scope((p) => p.call(child, null), { timeout: "1m" }).then(null, () => "late");
+  await begin((p) => Promise.all([p.go(impatient), p.go(failLater)]), { workflows: [child] });
+  await repair(() => client.retry(id));
+  expect([await outputOf(), did]).toEqual([["late", null], ["ship"]]);
+});
+
+test.for(["cancel", "terminate"] as const)("a child continues after an operator's %s", async (verb) => {
+  const child = childOf((p) => effect(p, "charge").then(() => p.sleep("1h").then(() => "done")));
+  await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
+  await client.run("child/1")[verb]();
+  await cluster.advance("1m");
+  await repair(() => client.retry(id));
+  expect([await outputOf(), did]).toEqual(["done", ["charge"]]);
+});
+
+describe("a dropped child", () => {
+  const booking = childOf(async (p) => {
+    await effect(p, "reserve");
+    p.defer(() => p.sleep("20m").then(() => fragile(p, "release")));
+    await p.sleep("1h");
+  });
+  const agent = childOf((p) => p.scope((p) => p.call(booking, null)), "agent");
+  const trip = (child: typeof booking): Code => {
+    return (p) => effect(p, "plan").then(() => p.call(child, null));
+  };
+
+  test.for([booking, agent])("compensates before its successor begins: $name", async (child) => {
+    await begin(trip(child), { workflows: [booking, agent] });
+    const { Cancelled } = await repair(() => client.reset(id, "plan"));
+    expect([Cancelled?.length, did]).toEqual([1, ["plan", "reserve", "release", "plan", "reserve"]]);
+  });
+
+  test("pauses the run if its compensation fails, until that is finished", async () => {
+    await begin(trip(booking), { workflows: [booking] });
+    const { Cancelled: [cancelled = ""] = [] } = await client.reset(id, "plan");
+    await cluster.advance("1h");
+    const { Problem } = await client.getRun(id);
+    expect(Problem).toMatchObject({ Code: "refused", Message: expect.stringContaining(`Retry ${cancelled} first`) });
+    await repair(() => client.retry(cancelled).then(() => client.resumeRun(id)));
+    expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
+  });
+
+  test("is awaited also by a run that is cancelled meanwhile", async () => {
+    await begin(trip(booking), { workflows: [booking] });
+    await repair(() => client.reset(id, "plan").then(() => client.cancel(id)));
+    expect([await outputOf(), did.slice(0, 3)]).toMatchObject([
+      { Status: "cancelled" },
+      ["plan", "reserve", "release"],
+    ]);
+  });
+
+  test("with an ID from the code is not listed as repeated", async () => {
+    await begin((p) => effect(p, "plan").then(() => p.call(booking, null, { id: "1" })), { workflows: [booking] });
+    const { Again, MaybeAgain, Cancelled, Warnings } = await client.reset(id, "plan", { dryRun: true });
+    expect([Again, MaybeAgain, Cancelled]).toMatchObject([[{ Name: "plan" }], [{ Child: "child/1" }], []]);
+    expect(Warnings?.at(-1)).toContain("keeps its first input, such as child/1");
+  });
+});
+
+describe("a retry is refused", () => {
+  test("if a child that must continue is deleted, and it names the call", async () => {
+    const child = childOf((p) => effect(p, "charge").then(() => fragile(p)));
+    await begin((p) => effect(p, "plan").then(() => p.call(child, null, { id: "1" })), { workflows: [child] });
+    await client.deleteState("child/1");
+    await expect(client.retry(id, { force: true })).rejects.toThrow(/has been deleted.*"from" with 2\./);
+    await repair(() => client.retry(id, { from: "2" }));
+    expect(did).toEqual(["plan", "charge", "charge", "ship"]);
+  });
+
+  test("before it changes any child", async () => {
+    const child = childOf(fragile);
+    const both: Code = (p) => Promise.all(["1", "2"].map((key) => p.call(child, null, { id: key })));
+    await begin((p) => p.map([both, (p: ProcessContext) => p.sleep("1h")], (item, p) => item(p)), {
+      workflows: [child],
+    });
+    await client.deleteState("child/2");
+    const { Version } = await client.getRun("child/1");
+    await expect(client.retry(id)).rejects.toThrow("child/2 cannot continue");
+    expect(await client.getRun("child/1")).toMatchObject({ Version });
+  });
+
+  test.for([
+    { cancel: undefined, isRefused: true },
+    { cancel: "ignore" as const, isRefused: false },
+  ])("if a cancelled child has cleaned up, and not if it has only finished a protected scope: %o", async (row) => {
+    const work: Code = async (p) => {
+      try {
+        await p.sleep("2m");
+      } finally {
+        await effect(p, "unlock");
+      }
+    };
+    const child = childOf((p) => p.scope(work, row.cancel && { cancel: row.cancel }).then(() => p.sleep("1m")));
+    await begin(
+      besideFailure((p) => p.call(child, null)),
+      { workflows: [child] },
+    );
+    const refusal = await client.previewRetry(id).then(() => "", String);
+    expect(refusal.includes("after its cancellation")).toBe(row.isRefused);
+    await repair(() => client.retry(id, { force: row.isRefused }));
+    expect(await client.getRun(id)).toMatchObject({ Status: "completed" });
+  });
+
+  test("by the worker if only that finds the reason, and a reset leads out", async () => {
+    const child = childOf(async (p) => {
+      try {
+        await p.sleep("2m");
+      } finally {
+        await p.sleep(outside.isDown ? "1h" : "1s");
+        await effect(p, "unlock");
+      }
+    });
+    await begin(
+      besideFailure((p) => p.call(child, null)),
+      { workflows: [child] },
+    );
+    await repair(() => client.retry(id));
+    const { Problem } = await client.getRun(id);
+    const [, call = ""] = /"from" with ([\d.]+\d)/.exec(Problem?.Message ?? "") ?? [];
+    expect(Problem?.Code).toBe("refused");
+    await repair(() => client.reset(id, call));
+    expect(await client.getRun(id)).toMatchObject({ Status: "completed" });
+  });
+});
+
+test("a call that has failed by its time can be settled", async () => {
+  const pay = activity<null, string>("bank", "pay", { within: "1m" });
+  const other = activity<null, string>("bank", "other");
+  await begin((p) => p.call(pay, null), { activities: [implement(other, () => "")] });
+  await repair(() => client.settle(id, "pay", { value: "R-7" }));
+  expect(await outputOf()).toBe("R-7");
+});

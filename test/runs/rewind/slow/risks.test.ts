@@ -1,0 +1,166 @@
+/** The rewinds that could repeat or wrongly undo work. Each is refused, names a way out, and gives way to `force`. */
+import { once } from "node:events";
+import { describe, expect, test } from "vitest";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker, until } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const ordering =
+  (refund: Code, ship: Code = fragile): Code =>
+  async (p) => {
+    await effect(p, "charge");
+    p.defer(() => refund(p));
+    await effect(p, "pack");
+    await ship(p);
+  };
+const refund: Code = (p) => effect(p, "refund");
+
+describe("a run that has compensated", () => {
+  test.for<[string, (from: string) => Promise<unknown>]>([
+    ["retry", (from) => client.retry(id, { from })],
+    ["reset", (from) => client.reset(id, from)],
+    ["fork", (from) => client.fork(id, { from })],
+  ])("keeps no undone result in a %s", async ([, call]) => {
+    await begin(ordering(refund));
+    await expect(call("pack")).rejects.toThrow(/has compensated.*"start".*"force"/);
+    await repair(() => call("charge"));
+    expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
+  });
+
+  test("does not compensate again if it is forced behind that work", async () => {
+    await begin(ordering(refund));
+    const { Warnings } = await client.reset(id, "pack", { force: true });
+    await cluster.advance("1m");
+    expect([Warnings?.at(-1), did]).toEqual([expect.stringContaining("undone"), ["charge", "pack", "refund", "pack"]]);
+  });
+});
+
+describe("a run whose compensation has failed", () => {
+  const owing = ordering((p) => fragile(p, "refund"));
+  const child = workflow("child", { version: 1 }, owing);
+  const programs: [string, Code][] = [
+    ["itself", owing],
+    ["in a child", (p) => p.call(child, null)],
+  ];
+
+  test.for(programs)("is refunded by one retry, and not charged by the next: %s", async ([, code]) => {
+    await begin(code, { workflows: [child] });
+    await repair(() => client.retry(id));
+    await expect(client.retry(id)).rejects.toThrow(/only finished its compensation.*"from"/);
+    expect(did).toEqual(["charge", "pack", "refund"]);
+    await repair(() => client.retry(id, { from: "start" }));
+    expect(did.slice(3)).toEqual(["charge", "pack", "ship"]);
+  });
+
+  test.for(programs)("cannot be forked, even by force: %s", async ([, code]) => {
+    await begin(code, { workflows: [child] });
+    await expect(client.fork(id, { force: true })).rejects.toThrow(/compensations? has failed/);
+  });
+
+  test("ends after a termination and a retry", async () => {
+    await begin(async (p) => {
+      p.defer(() => p.sleep("1h").then(() => effect(p, "release")));
+      await owing(p);
+    });
+    await client.run(id).terminate();
+    await repair(() => client.retry(id));
+    expect([await outputOf(), did.slice(2)]).toMatchObject([{ Status: "failed" }, ["release", "refund"]]);
+  });
+});
+
+test("a fork undoes only its own work", async () => {
+  await begin(async (p) => {
+    await ordering(refund, (p) => effect(p, "label"))(p);
+    p.defer(() => effect(p, "void label"));
+    await p.sleep("1h");
+  });
+  const { Again } = await client.previewFork(id, { from: "label" });
+  const fork = await client.fork(id, { from: "label" });
+  await cluster.advance("1m");
+  await repair(() => fork.cancel());
+  expect(Again).toMatchObject([{ Name: "label", Keys: "new" }]);
+  expect(did).toEqual(["charge", "pack", "label", "label", "void label"]);
+});
+
+describe("a step with one attempt that the failure has aborted", () => {
+  const wire = (p: ProcessContext, name: string) =>
+    p.step(
+      name,
+      async ({ signal }) => {
+        did.push(name);
+        if (!outside.isDown) return "again";
+        await once(signal, "abort");
+        throw new Error("the connection was closed");
+      },
+      { retry: { attempts: 1 } },
+    );
+  const failWhen = (p: ProcessContext) => p.inbox("fail").then(() => fragile(p));
+  const child = workflow("child", { version: 1 }, (p) => wire(p, "wire"));
+
+  /** The cluster is not quiet while a step runs. */
+  async function fail(steps: number, code: Code): Promise<void> {
+    const main = workflow("main", { version: 1 }, code);
+    quietWorker({ workflows: [main, child] });
+    await cluster.client.start(main, null, { id: "1" });
+    await until(() => did.length === steps);
+    await cluster.client.tell(id, "fail", null);
+    await cluster.client.result(id).catch(() => undefined);
+    await cluster.advance("1m");
+  }
+
+  const outputNow = async () => (await cluster.client.getRun(id)).Output;
+  const abandoning: Code = (p) => p.scope((p) => Promise.all([wire(p, "wire"), failWhen(p)]));
+
+  test.for<[string, Code]>([
+    ["with an entry", (p) => Promise.all([wire(p, "wire"), failWhen(p)])],
+    ["without an entry", abandoning],
+  ])("executes again only by force: %s", async ([, code]) => {
+    await fail(1, code);
+    await expect(cluster.client.retry(id)).rejects.toThrow(/wire of main\/1 has only one attempt.*settle it/);
+    const { Again } = await cluster.client.previewRetry(id, { force: true });
+    expect(Again).toContainEqual(expect.objectContaining({ Name: "wire", Keys: "same" }));
+    await repair(() => cluster.client.retry(id, { force: true }));
+    expect(await outputNow()).toEqual(["again", null]);
+  });
+
+  test("can be settled, each of several in turn", async () => {
+    await fail(2, (p) => p.scope((p) => Promise.all([wire(p, "a"), wire(p, "b"), failWhen(p)])));
+    await repair(() => cluster.client.settle(id, "a", { value: "A" }));
+    expect(await cluster.client.getRun(id)).toMatchObject({ Status: "failed" });
+    await repair(() => cluster.client.settle(id, "b", { value: "B" }));
+    expect([await outputNow(), did]).toEqual([
+      ["A", "B", null],
+      ["a", "b", "ship"],
+    ]);
+  });
+
+  test("can be settled in a cancelled child", async () => {
+    await fail(1, (p) => p.scope((p) => Promise.all([p.call(child, null, { id: "1" }), failWhen(p)])));
+    await expect(cluster.client.retry(id)).rejects.toThrow("operation 1 of child/1");
+    await cluster.client.settle("child/1", "wire", { value: "by hand" });
+    await repair(() => cluster.client.retry(id));
+    expect([await outputNow(), did]).toEqual([
+      ["by hand", null],
+      ["wire", "ship"],
+    ]);
+  });
+});
+
+test.for([
+  { sends: false, refusal: "" },
+  { sends: true, refusal: expect.stringContaining("has not kept the loop iteration") as string },
+])("an iteration that was too large to keep is listed, and not repeated if it has sent: %o", async (row) => {
+  await begin((p) =>
+    p.loop(0, async (_, p) => {
+      await p.step("load", () => Array.from({ length: 14_000 }, (_, at) => `line ${at}`));
+      await p.step("load more", () => Array.from({ length: 14_000 }, (_, at) => `more ${at}`));
+      if (row.sends) await p.tell(id, "note", null);
+      return p.done(await fragile(p));
+    }),
+  );
+  const refusal = await client.previewRetry(id).then(() => "", String);
+  const { Again } = await client.previewRetry(id, { force: true });
+  expect([refusal, Again]).toMatchObject([row.refusal, [{ Kind: "loop", Keys: "same" }]]);
+});

@@ -1,0 +1,209 @@
+/** What a rewind does with the values that a run has received, and with what it draws. */
+import { describe, expect, test } from "vitest";
+import { encrypted, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const secret = { codec: encrypted(new Uint8Array(16)) };
+const note = (p: ProcessContext) => p.inbox<unknown>("note");
+
+async function tell(...values: readonly unknown[]): Promise<void> {
+  for (const value of values) await client.tell(id, "note", value);
+  await cluster.advance("10m");
+}
+
+const paid: Code = async (p) => {
+  await effect(p, "reserve");
+  p.defer(() => effect(p, "release"));
+  const notes = [await note(p), await note(p)];
+  await fragile(p);
+  return notes;
+};
+
+describe.for([{}, secret])("with the worker options %#", (options) => {
+  test.for<[string, () => Promise<unknown>]>([
+    ["a retry after a compensation", () => client.retry(id)],
+    ["a retry from a step", () => client.retry(id, { from: "reserve" })],
+    ["a reset", () => client.reset(id, "start")],
+  ])("%s returns the signals in their order", async ([, call]) => {
+    await begin(paid, options);
+    await tell("a", "b");
+    await repair(call);
+    expect(await outputOf()).toEqual(["a", "b"]);
+  });
+
+  test("a termination keeps the signal that a bug has not let the run read", async () => {
+    await begin(async (p) => {
+      await effect(p, "open");
+      const first = await note(p);
+      if (outside.isDown) throw new TypeError("a bug");
+      return [first, await note(p)];
+    }, options);
+    await tell(1, 2, 3);
+    await cluster.client.run(id).terminate();
+    await repair(() => client.reset(id, "open"));
+    expect(await outputOf()).toEqual([1, 2]);
+  });
+});
+
+test("a dry run counts the signals that return, and names those that it drops", async () => {
+  await begin(paid);
+  await tell("no", "no");
+  expect(await client.previewRetry(id)).toMatchObject({ Signals: 2 });
+  const { Signals, Dropped } = await client.previewRetry(id, { dropSignals: true });
+  const signal = { ID: id, Kind: "signal", Name: "note" };
+  expect({ Signals, Dropped }).toMatchObject({ Signals: undefined, Dropped: [signal, signal] });
+  await repair(() => client.retry(id, { dropSignals: true }));
+  await tell("yes", "yes");
+  expect(await outputOf()).toEqual(["yes", "yes"]);
+});
+
+test("a signal returns that the code has read because of a failure", async () => {
+  await begin(async (p) => {
+    await fragile(p).catch(async (error: unknown) => {
+      await note(p);
+      throw error;
+    });
+    return note(p);
+  });
+  await tell("a");
+  await repair(() => client.retry(id));
+  expect(await outputOf()).toBe("a");
+});
+
+test("a value does not return if its sender is dropped too", async () => {
+  const teller = workflow("teller", { version: 1 }, (p) => p.tell(id, "note", "from the child"));
+  await begin(
+    async (p) => {
+      const own = p.chan<string>(2);
+      await effect(p, "first");
+      await p.send(own, "own");
+      await p.call(teller, null);
+      const values = [await p.recv(own), await note(p)];
+      const { tag } = await p.select({ own: p.recv(own), note: note(p), none: p.after("1m") });
+      return [...values, tag];
+    },
+    { workflows: [teller] },
+  );
+  await repair(() => client.reset(id, "first"));
+  expect(await outputOf()).toEqual(["own", "from the child", "none"]);
+});
+
+test("a request that the run has accepted returns, and its caller keeps the first answer", async () => {
+  const requests = { bid: { input: typed<number>(), output: typed<number>() } };
+  const auction = workflow("auction", { version: 1, requests }, async (p) => {
+    const round = await p.step("open", () => did.push("open"));
+    const bid = await p.request("bid");
+    bid.reply(round);
+    return [round, bid.value];
+  });
+  quietWorker({ workflows: [auction] });
+  const run = await cluster.client.start(auction, null);
+  expect(await cluster.complete(run.ask("bid", 30))).toBe(1);
+  await cluster.untilQuiescent();
+  await run.reset("open");
+  expect(await cluster.complete(run.result())).toEqual([2, 30]);
+});
+
+describe("the finished iterations of a loop", () => {
+  const collecting: Code = async (p) => {
+    await effect(p, "first");
+    return p.loop<unknown[], unknown[]>([], async (all, p) =>
+      all.length === 3 ? p.done(all) : [...all, await note(p)],
+    );
+  };
+
+  test.for<[string, string, number]>([
+    ["open", "start", 2],
+    ["open", "first", 2],
+    ["ended", "first", 3],
+  ])("return their signals: %s, to %s", async ([, from, count]) => {
+    await begin(collecting);
+    const notes = ["a", "b", "c"];
+    await tell(...notes.slice(0, count));
+    const { Again, Signals } = await repair(() => client.reset(id, from));
+    await tell(...notes.slice(count));
+    expect([Again.map(({ Kind }) => Kind), Signals, await outputOf()]).toEqual([["step", "loop"], count, notes]);
+  });
+
+  test("cannot return what was too large to keep", async () => {
+    await begin(collecting);
+    await tell("x".repeat(3000));
+    await expect(client.reset(id, "first")).rejects.toThrow(/cannot return.*"dropSignals"/);
+    await repair(() => client.reset(id, "first", { dropSignals: true }));
+    await tell(1, 2, 3);
+    expect(await outputOf()).toEqual([1, 2, 3]);
+  });
+});
+
+describe("an approval", () => {
+  const promises: string[] = [];
+  const quoting = (isEarly: boolean): Code => {
+    return async (p) => {
+      const early = isEarly ? p.promise() : undefined;
+      await effect(p, "quote");
+      const approval = early ?? p.promise();
+      await p.step("mail", () => promises.push(approval.id));
+      return (await p.select({ approved: approval, late: p.after("1h") })).tag;
+    };
+  };
+
+  test.for([
+    { isEarly: true, delay: "1m" },
+    { isEarly: true, delay: "2h" },
+    { isEarly: false, delay: "1m" },
+    { isEarly: false, delay: "2h" },
+  ])("does not count for a new quote: %o", async ({ isEarly, delay }) => {
+    await begin(quoting(isEarly));
+    await cluster.advance(delay);
+    await client.resolve(String(promises.at(-1)), true);
+    await cluster.advance("1m");
+    const { Dropped } = await repair(() => client.reset(id, "quote"));
+    expect([Dropped, await outputOf()]).toMatchObject([[{ Kind: "promise" }], "late"]);
+    expect(promises.at(-1) === promises.at(-2)).toBe(isEarly);
+  });
+});
+
+test.for<[string, () => Promise<string>]>([
+  ["a reset", () => client.reset(id, "point").then(() => id)],
+  ["a fork", () => client.fork(id, { from: "point" }).then((fork) => fork.id)],
+])("after %s, only what the code draws behind the point is new, and each replay repeats it", async ([, call]) => {
+  await begin(async (p) => {
+    const before = p.uuid();
+    await effect(p, "point");
+    const later = await p.loop<string[], string[]>([], async (all, p) => {
+      const drawn = p.uuid();
+      const stored = await p.step("note", () => drawn);
+      await p.sleep("1m");
+      const next = [...all, stored === drawn ? drawn : "another one in the replay"];
+      return next.length === 3 ? p.done(next) : next;
+    });
+    return [before, ...later, p.uuid()];
+  });
+  const first = (await outputOf()) as string[];
+  const second = (await outputOf(await repair(call))) as string[];
+  expect(second.map((one, at) => one === first[at])).toEqual([true, false, false, false, false]);
+  expect(new Set(second).size).toBe(5);
+});
+
+test.for([
+  { start: {}, status: "completed" },
+  { start: { timeout: "10m" }, status: "failed" },
+])("a new version brings its timeout, unless the start has had its own: %o", async ({ start, status }) => {
+  const sleepy: Code = (p) => p.sleep("1h");
+  const first = workflow("export", { version: 1, timeout: "10m" }, sleepy);
+  const second = workflow("export", { version: 2, timeout: "2h", migrate: true }, sleepy);
+  const old = quietWorker({ workflows: [first] });
+  const run = await cluster.client.start(first, null, start);
+  await cluster.advance("20m");
+  await old.stop();
+  const fork = await cluster.client.fork(run, { version: 2 });
+  await run.reset("start", { version: 2 });
+  const migrated = await cluster.client.start(first, null, start);
+  quietWorker({ workflows: [second] });
+  await cluster.advance("3h");
+  const runs = await Promise.all([run, fork, migrated].map((one) => cluster.client.getRun(one)));
+  expect(runs.map(({ Status }) => Status)).toEqual([status, status, status]);
+});
