@@ -15,7 +15,7 @@ export interface Amendment {
 }
 
 /** The steps that the worker of the run has named in its lease, or the last one if nobody holds it. */
-function leasedSteps({ Holder, LastDetails }: StateOut, run: StoredData): readonly LeaseStep[] {
+export function leasedSteps({ Holder, LastDetails }: StateOut, run: StoredData): readonly LeaseStep[] {
   const { hidden, begun = hidden } = (Holder?.Details ?? LastDetails ?? {}) as LeaseDetails;
   const all: readonly LeaseStep[] = begun instanceof Array ? begun : [];
   return all.filter(({ turn }) => turn === run.turn);

@@ -271,10 +271,12 @@ export interface DoneData {
   readonly run?: StoredData & { readonly undone?: true };
   /** The same for the timeline, of a run that cannot be retried. A node that terminates an encoded run cannot decode it. */
   readonly ran?: StoredData;
-  /** Of a terminated run: the values that it had exchanged, and that its code has not got. They are as the state has had them. */
+  /** Of a terminated run: the values that it had exchanged, and that its code has not got. Their channels have no namespace. */
   readonly unread?: readonly ResultOut[];
   /** It may have had more of those. */
   readonly mayLackValues?: true;
+  /** The promises that it waited for, with the operations of those waits. */
+  readonly promises?: { readonly [chan: string]: string };
   /** It has compensated its work, and has kept no journal that shows this. */
   readonly undone?: true;
   /** Why it has an error although it has not failed. SDKs up to 0.2 do not write it. */

@@ -73,13 +73,14 @@ export async function fork(
 /** Tells what {@link fork} would repeat, and writes nothing. The steps have the ID of the original. @throws as {@link fork} */
 export async function previewFork(service: Service, id: string, options: ForkOptions): Promise<RetryOut> {
   const made = identityOf(service, id, options);
-  return withRun(service, id, async (seen) => {
+  const preview = async (seen: Seen) => {
     const known = await earlierFork(service, seen, made);
-    if (known && !isUnfinished(known)) return repairOut(made.id, { isDryRun: true }, {});
+    if (known && !isUnfinished(known)) return {};
     const plan = await planRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
-    const { report } = await checkedFork(service, plan, made, options);
-    return repairOut(made.id, { isDryRun: true }, effectsOf(report));
-  });
+    return effectsOf((await checkedFork(service, plan, made, options)).report);
+  };
+  // The lease tells of the steps that run.
+  return repairOut(made.id, { isDryRun: true }, await withRun(service, id, preview, { holder: true }));
 }
 
 interface Identity {

@@ -2,10 +2,10 @@
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
 import type { CaseOut, Json, StateOut } from "../protocol/answers.js";
-import { endOf, messageIn, replyChannelOf } from "../protocol/end.js";
+import { endOf, messageIn, replyChannelOf, type End } from "../protocol/end.js";
 import { markLabel, withMark } from "../protocol/labels.js";
 import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../protocol/frozen/names.js";
-import { inboxChannel, isMessage, ownerOf } from "../protocol/names.js";
+import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../protocol/names.js";
 import { typeOf } from "../protocol/names.js";
 import { caseOps } from "../protocol/operation.js";
 import { isOwedMark, owedAt } from "../protocol/owed.js";
@@ -47,14 +47,7 @@ export async function terminationOf(
   };
   const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
   const owed = await owedIn(service, seen);
-  const unread = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
-  const mayLack = !isExact && awaitsValue(state) && { mayLackValues: true as const };
-  const end = {
-    status: "terminated",
-    result,
-    owed,
-    values: { ...(unread.length > 0 && { unread }), ...mayLack },
-  } as const;
+  const end = { status: "terminated", result, owed, values: valuesOf(seen, isExact) } as const;
   const Labels = withMark(state.Labels, owed ? "owed" : "terminated", await service.has("debts"));
   const ran = run && terminatedRun(seen, run, service.nowMs());
   const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, seen, result))];
@@ -67,6 +60,19 @@ export async function terminationOf(
       Data: endOf(head, { ...end, values: {}, owed: owed && { ...owed, isFinal: true } }),
       Journal: { Keep: 0 },
     },
+  };
+}
+
+/** What a rewind must know of the selects. They end with the run, and its data may be encoded. */
+function valuesOf({ state, space, ownId }: Seen, isExact: boolean): NonNullable<End["values"]> {
+  const own = (chan: unknown) => String(chan).slice(space.length);
+  const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
+  const waits = state.Selects.flatMap(({ ID, Cases }) => Cases.map(({ Chan }) => [own(Chan), ID] as const));
+  const promises = waits.filter(([chan]) => isPromiseOf(ownId, chan));
+  return {
+    ...(exchanged.length > 0 && { unread: exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) }),
+    ...(!isExact && awaitsValue(state) && { mayLackValues: true }),
+    ...(promises.length > 0 && { promises: Object.fromEntries(promises) }),
   };
 }
 

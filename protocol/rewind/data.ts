@@ -10,7 +10,7 @@ import { shortError } from "../shorten.js";
 import { withVoids } from "../streams.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
-import { isWork, keepsUndoneWork } from "./risks.js";
+import { hasFinishedUndoing, isWork, keepsUndoneWork } from "./risks.js";
 import { endOp } from "./rollback.js";
 
 /** What the caller has found out, or brings along. */
@@ -90,7 +90,7 @@ export function stepOf({ data, request: { from }, removed, open }: Rewind): stri
 
 /** A compensation that has executed stays finished. With the work before the point, an earlier decision about that stays too. */
 function defersFromAfter(plan: Rewind, epoch: number): number | undefined {
-  if (keepsUndoneWork(plan)) return epoch;
+  if (keepsUndoneWork(plan) && hasFinishedUndoing(plan)) return epoch;
   const keepsWork = plan.way !== "repeat" || (!plan.startsOver && plan.journal.some(isWork));
   return keepsWork ? plan.data.defersFrom : undefined;
 }

@@ -1,6 +1,7 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
+import { leasedSteps } from "../amend.js";
 import { readAs } from "../format.js";
 import { isInboxOf } from "../names.js";
 import { caseOps, stepNameIn } from "../operation.js";
@@ -16,9 +17,13 @@ export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
   return way === "compensate" ? [] : (data.aborted ?? []).filter(repeats);
 }
 
-/** The steps that were due, running or in backoff. */
-export function openSteps({ open }: Rewind): JournalEntry[] {
-  return open.filter(({ is }) => stepNameIn(is) !== undefined);
+/** The steps that were due, running or in backoff. With a codec, the lease that tells of a step hides its name. */
+export function openSteps({ seen, data, open }: Rewind): { readonly op: string; readonly name: string | undefined }[] {
+  const recorded = new Set(data.journal.map(({ op }) => op));
+  const leased = leasedSteps(seen.state, data).filter(({ op }) => !recorded.has(op));
+  const steps = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
+  for (const { op, is } of open) if (stepNameIn(is) !== undefined) steps.set(op, stepNameIn(is));
+  return Array.from(steps, ([op, name]) => ({ op, name }));
 }
 
 /**

@@ -83,15 +83,15 @@ function unrecordedRows(plan: Rewind): AgainOut[] {
   const row = (Op: string, Status: AgainOut["Status"], what: Pick<AgainOut, "Kind" | "Name">): AgainOut => {
     return { ID: seen.state.ID, Op, ...what, Status, Keys: keysOf(plan) };
   };
-  const step = (is: string) => ({ Kind: "step", Name: stepNameIn(is) ?? is }) as const;
+  const step = (Name: string | undefined) => ({ Kind: "step", ...(Name !== undefined && { Name }) }) as const;
   const recorded = new Set([...withFailedIterations(removed), ...plan.open].map(({ op }) => op));
   const aborted = abortedAgain(plan).filter(({ op }) => !recorded.has(op));
   const loops = [...droppedLoops(plan)].filter(([, { n }]) => n > 0);
   return [
     ...loops.map(([op]) => row(op, "running", { Kind: "loop" })),
     ...unkept.map(({ op }) => row(op, "failed", { Kind: "loop" })),
-    ...aborted.map(({ op, is }) => row(op, "cancelled", step(is))),
-    ...openSteps(plan).map(({ op, is }) => row(op, "running", step(is))),
+    ...aborted.map(({ op, is }) => row(op, "cancelled", step(stepNameIn(is)))),
+    ...openSteps(plan).map(({ op, name }) => row(op, "running", step(name))),
   ];
 }
 

@@ -44,11 +44,19 @@ export function keepsUndoneWork({ journal, way, hasCompensated, startsOver }: Re
   return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
 }
 
+export function hasFinishedUndoing({ seen: { done, status } }: Rewind): boolean {
+  return done !== undefined && status !== "terminated";
+}
+
 function undoneWork(plan: Rewind): Risk | undefined {
   if (!keepsUndoneWork(plan)) return undefined;
+  const { ID } = plan.seen.state;
+  const twice = hasFinishedUndoing(plan)
+    ? ""
+    : " It has not finished that, so a later failure calls all its compensations again.";
   return {
     kind: "undone",
-    why: `${plan.seen.state.ID} has compensated its work, so the results of earlier steps that it keeps may be undone.`,
+    why: `${ID} has compensated its work, so the results of earlier steps that it keeps may be undone.${twice}`,
     advice: 'Go back to its first step, or to "start".',
   };
 }

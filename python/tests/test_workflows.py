@@ -213,6 +213,25 @@ def test_a_retry_repeats_what_a_timeout_has_interrupted(work):
     assert (run.result(timeout=PATIENCE), effects) == ("done", ["before", "mended"])
 
 
+def test_a_reset_draws_new_numbers_behind_its_step_and_a_replay_repeats_them(work):
+    @slct.workflow(version=1)
+    async def drawing() -> list[str]:
+        before = str(slct.uuid())
+        await note.aio("point")
+        after = str(slct.uuid())
+        stored = await note.aio(after)
+        await asyncio.sleep(0.01)
+        return [before, after, stored]
+
+    work(drawing, cached=0)
+    run = work.client.start(drawing)
+    first = run.result(timeout=PATIENCE)
+    run.reset("note")
+    second = run.result(timeout=PATIENCE)
+    assert [one == other for one, other in zip(first, second, strict=True)] == [True, False, False]
+    assert second[1] == second[2]
+
+
 def test_a_plain_def_blocks(work):
     @slct.workflow(version=1)
     def plain(n: int) -> list[object]:

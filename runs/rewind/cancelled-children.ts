@@ -33,10 +33,12 @@ export async function continueCancelled(
   const space = namespaceOf(state.ID);
   const caller = { state, space, ownId: splitId(state.ID).id, status: "running" } as const;
   const verb = retried?.step === undefined ? "retry" : "reset";
+  const deleted: string[] = [];
   for (const id of ending) {
-    const { is, below = [] } = (await lookAtDropped(service, { ...caller, verb }, { id })) ?? {};
-    const [open] = is === "interrupted" ? [id] : below;
+    const dropped = await lookAtDropped(service, { ...caller, verb }, { id, isNamed: inTheWay.includes(id) });
+    const [open] = dropped?.ending ?? [];
     if (open !== undefined) return { waitsFor: space + open };
+    deleted.push(...(dropped?.inTheWay ?? []));
   }
   const children = await inGroups(service, wanted, async (own, child) => {
     return { ...child, ...(await lookAt(own, space, child)), wanted: "likely" as const };
@@ -54,7 +56,7 @@ export async function continueCancelled(
   const again = children.filter(({ fate, isNamed }) => fate.is === "again" && isNamed).map(({ id }) => id);
   await makeWay(
     service,
-    [...inTheWay, ...again].map((id) => space + id),
+    [...deleted, ...again].map((id) => space + id),
   );
   return { children: Object.fromEntries(children.map(({ id, fate }) => [id, fate.is !== "again"])) };
 }

@@ -151,23 +151,24 @@ export async function droppedChildren(service: Service, plan: Rewind): Promise<D
   const parent = { ...seen, verb: plan.request.verb === "settle" ? "retry" : plan.request.verb };
   const found = await inGroups(service, unfinished, (own, child) => lookAtDropped(own, parent, child));
   for (const [at, { id, isNamed }] of unfinished.entries()) {
-    const { is, isWorkflow, below = [] } = found[at] ?? {};
-    all.ending.push(...below);
-    if (is === "open" && !isNamed) all.cancelled.push(id);
-    if (isWorkflow && (is === "interrupted" || (is === "open" && !isNamed))) all.ending.push(id);
-    if (isNamed && (is === "failed" || (is === "interrupted" && isWorkflow))) all.inTheWay.push(id);
-    else if (isNamed && is !== undefined) all.named.push(id);
+    const dropped = found[at];
+    if (dropped === undefined) continue;
+    all.ending.push(...dropped.ending);
+    all.inTheWay.push(...dropped.inTheWay);
+    if (isNamed && !dropped.inTheWay.includes(id)) all.named.push(id);
+    if (isNamed || !dropped.isOpen) continue;
+    all.cancelled.push(id);
+    if (dropped.isWorkflow) all.ending.push(id);
   }
   return all;
 }
 
-interface Dropped {
-  /** `done`: it has completed, or is a message that its object has taken. */
-  readonly is: "open" | "interrupted" | "failed" | "done";
+/** The lists are about the child and the runs below it. */
+interface Dropped extends Pick<DroppedChildren, "ending" | "inTheWay"> {
+  /** It has not ended, and nothing has interrupted it. */
+  readonly isOpen: boolean;
   /** It is no task and no message, so it may compensate. */
   readonly isWorkflow: boolean;
-  /** The runs below it that have been interrupted, and have not ended. */
-  readonly below?: readonly string[];
 }
 
 /**
@@ -177,15 +178,17 @@ interface Dropped {
 export async function lookAtDropped(
   service: Service,
   parent: Pick<Seen, "space" | "state"> & { readonly verb: string },
-  { id }: Pick<Child, "id">,
+  { id, isNamed }: Pick<Child, "id" | "isNamed">,
   known = new Set<string>(),
 ): Promise<Dropped | undefined> {
   const seen = await seeRun(service, parent.space + id).catch(unless("not_found"));
   if (seen === undefined) return undefined;
   const { state, done, run } = seen;
   const isWorkflow = !run?.task && !isMessage(id);
-  if (!hasEnded(seen)) return { is: isInterrupted(seen) ? "interrupted" : "open", isWorkflow };
-  if (seen.status === "completed") return { is: "done", isWorkflow };
+  const dropped: Dropped = { isOpen: !hasEnded(seen) && !isInterrupted(seen), isWorkflow, ending: [], inTheWay: [] };
+  const own = isNamed ? [id] : [];
+  if (!hasEnded(seen)) return dropped.isOpen || !isWorkflow ? dropped : { ...dropped, ending: [id], inTheWay: own };
+  if (seen.status === "completed") return dropped;
   checkReadable(service, seen);
   const data = await journalOfEnded(service, seen);
   if (done && owes(done, data)) {
@@ -194,13 +197,15 @@ export async function lookAtDropped(
     throw service.error("bad_request", `${why} ${advice}`);
   }
   // An object must not handle a message twice.
-  if (isMessage(id) && isWithObject(seen, data)) return { is: "done", isWorkflow };
-  const children = data ? unfinishedIn(data.seed, data.journal).filter((child) => !known.has(child.id)) : [];
-  const below: string[] = [];
-  for (const child of children) {
+  if (isMessage(id) && isWithObject(seen, data)) return dropped;
+  for (const child of data ? unfinishedIn(data.seed, data.journal) : []) {
+    if (known.has(child.id)) continue;
     known.add(child.id);
-    const found = await lookAtDropped(service, parent, child, known);
-    below.push(...(found?.is === "interrupted" && found.isWorkflow ? [child.id] : (found?.below ?? [])));
+    const below = await lookAtDropped(service, parent, child, known);
+    dropped.ending.push(...(below?.ending ?? []));
+    dropped.inTheWay.push(...(below?.inTheWay ?? []));
   }
-  return { is: "failed", isWorkflow, below };
+  // It is deleted last, because only it leads to the runs below.
+  dropped.inTheWay.push(...own);
+  return dropped;
 }

@@ -107,16 +107,17 @@ async function unreadValues(service: Service, plan: Rewind): Promise<{ values: R
   // In a new epoch the code sends again.
   const counts = ({ Op, Ok }: ResultOut) =>
     Ok && (Op === caseOps.recv || (Op === caseOps.send && plan.way !== "repeat"));
-  const fresh = (done?.unread ?? state.Results)
-    .filter((one) => counts(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one))
-    .map((one) => ({ ...one, Chan: String(one.Chan).slice(space.length) }));
+  const results = done?.unread ?? state.Results.map((one) => ({ ...one, Chan: String(one.Chan).slice(space.length) }));
+  const fresh = results.filter(
+    (one) => counts(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one),
+  );
   // A node reads large results as null if a state has many of them. A signal is never null.
   if (!done && fresh.some(({ Data }) => Data === null))
     throw service.error(
       "busy",
       `${state.ID} has received a value that a reset could lose. Let a worker take it first.`,
     );
-  const whole = fresh.filter(({ Data, Chan }) => Data !== null || !isInboxOf(ownId, Chan));
+  const whole = fresh.filter(({ Data, Chan }) => Data !== null || !isInboxOf(ownId, String(Chan)));
   const decoded = async (one: ResultOut): Promise<ResultOut> => {
     const Data: Json = (await decode(service, one.Data)) ?? null;
     return { ...one, Data };
@@ -133,7 +134,7 @@ async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string
   const sinceMs = removed[0]?.t ?? Infinity;
   const left = (data.past?.entries ?? []).filter((entry) => readAs(entry, "left") && (entry.t ?? 0) >= sinceMs);
   const dropped = withFailedIterations(removed);
-  const waits = new Map<string, string>();
+  const waits = new Map(Object.entries(seen.done?.promises ?? {}));
   for (const entry of [...left, ...open, ...dropped])
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
   // Nobody would settle those again that the run has settled itself before the point.

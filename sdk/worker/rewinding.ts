@@ -30,6 +30,8 @@ export async function completeRewind(
   holder: Holder,
   runtime: Runtime,
 ): Promise<Patch> {
+  // An interruption has come while the run waits for the end of a child. It must not overtake that.
+  if (state.Selects.some(({ ID, Result }) => ID === startSelect && Result === undefined)) return {};
   const settings = await settingsFor(state, stored, holder, runtime);
   const probed = await probe(settings);
   const write = (data: RunningData) => rewritten(data, settings.data.journal, runtime.codingFor(holder));

@@ -93,6 +93,14 @@ describe("a dropped child", () => {
     ]);
   });
 
+  test("makes way with the runs below it that have their IDs from the code", async () => {
+    const leaf = childOf((p) => fragile(p), "leaf");
+    const child = childOf((p) => p.call(leaf, null, { id: "1" }));
+    await begin(trip(child), { workflows: [child, leaf] });
+    const { Deleted } = await repair(() => client.reset(id, "plan"));
+    expect([Deleted, did]).toEqual([["leaf/1"], ["plan", "plan", "ship"]]);
+  });
+
   test("with an ID from the code is not listed as repeated", async () => {
     await begin((p) => effect(p, "plan").then(() => p.call(booking, null, { id: "1" })), { workflows: [booking] });
     const { Again, MaybeAgain, Cancelled, Warnings } = await client.reset(id, "plan", { dryRun: true });
@@ -105,19 +113,19 @@ describe("a retry is refused", () => {
   test("if a child that must continue is deleted, and it names the call", async () => {
     const child = childOf((p) => effect(p, "charge").then(() => fragile(p)));
     await begin((p) => effect(p, "plan").then(() => p.call(child, null, { id: "1" })), { workflows: [child] });
-    await client.deleteState("child/1");
+    await client.deleteState("child/1", { force: true });
     await expect(client.retry(id, { force: true })).rejects.toThrow(/has been deleted.*"from" with 2\./);
     await repair(() => client.retry(id, { from: "2" }));
     expect(did).toEqual(["plan", "charge", "charge", "ship"]);
   });
 
   test("before it changes any child", async () => {
-    const child = childOf(fragile);
+    const child = childOf((p) => fragile(p));
     const both: Code = (p) => Promise.all(["1", "2"].map((key) => p.call(child, null, { id: key })));
     await begin((p) => p.map([both, (p: ProcessContext) => p.sleep("1h")], (item, p) => item(p)), {
       workflows: [child],
     });
-    await client.deleteState("child/2");
+    await client.deleteState("child/2", { force: true });
     const { Version } = await client.getRun("child/1");
     await expect(client.retry(id)).rejects.toThrow("child/2 cannot continue");
     expect(await client.getRun("child/1")).toMatchObject({ Version });

@@ -2,7 +2,8 @@
 import { once } from "node:events";
 import { describe, expect, test } from "vitest";
 import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, until } from "../../../sdk/cluster-fixture.js";
+import { cluster } from "../../../sdk/cluster-fixture.js";
+import { pass, startWorker } from "../../fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -79,7 +80,7 @@ test("a fork undoes only its own work", async () => {
   const { Again } = await client.previewFork(id, { from: "label" });
   const fork = await client.fork(id, { from: "label" });
   await cluster.advance("1m");
-  await repair(() => fork.cancel());
+  await repair(() => client.cancel(fork.id));
   expect(Again).toMatchObject([{ Name: "label", Keys: "new" }]);
   expect(did).toEqual(["charge", "pack", "label", "label", "void label"]);
 });
@@ -96,40 +97,43 @@ describe("a step with one attempt that the failure has aborted", () => {
       },
       { retry: { attempts: 1 } },
     );
-  const failWhen = (p: ProcessContext) => p.inbox("fail").then(() => fragile(p));
+  const failLater = (p: ProcessContext) => p.sleep("2s").then(() => fragile(p));
   const child = workflow("child", { version: 1 }, (p) => wire(p, "wire"));
 
-  /** The cluster is not quiet while a step runs. */
-  async function fail(steps: number, code: Code): Promise<void> {
+  /** Time passes while its steps run. */
+  async function fail(code: Code): Promise<void> {
     const main = workflow("main", { version: 1 }, code);
-    quietWorker({ workflows: [main, child] });
+    startWorker({ workflows: [main, child] });
     await cluster.client.start(main, null, { id: "1" });
-    await until(() => did.length === steps);
-    await cluster.client.tell(id, "fail", null);
-    await cluster.client.result(id).catch(() => undefined);
-    await cluster.advance("1m");
+    await pass("10s");
+  }
+
+  async function repaired(call: () => Promise<unknown>): Promise<void> {
+    outside.isDown = false;
+    await call();
+    await pass("10s");
   }
 
   const outputNow = async () => (await cluster.client.getRun(id)).Output;
-  const abandoning: Code = (p) => p.scope((p) => Promise.all([wire(p, "wire"), failWhen(p)]));
+  const abandoning: Code = (p) => p.scope((p) => Promise.all([wire(p, "wire"), failLater(p)]));
 
   test.for<[string, Code]>([
-    ["with an entry", (p) => Promise.all([wire(p, "wire"), failWhen(p)])],
+    ["with an entry", (p) => Promise.all([wire(p, "wire"), failLater(p)])],
     ["without an entry", abandoning],
   ])("executes again only by force: %s", async ([, code]) => {
-    await fail(1, code);
+    await fail(code);
     await expect(cluster.client.retry(id)).rejects.toThrow(/wire of main\/1 has only one attempt.*settle it/);
     const { Again } = await cluster.client.previewRetry(id, { force: true });
     expect(Again).toContainEqual(expect.objectContaining({ Name: "wire", Keys: "same" }));
-    await repair(() => cluster.client.retry(id, { force: true }));
+    await repaired(() => cluster.client.retry(id, { force: true }));
     expect(await outputNow()).toEqual(["again", null]);
   });
 
   test("can be settled, each of several in turn", async () => {
-    await fail(2, (p) => p.scope((p) => Promise.all([wire(p, "a"), wire(p, "b"), failWhen(p)])));
-    await repair(() => cluster.client.settle(id, "a", { value: "A" }));
+    await fail((p) => p.scope((p) => Promise.all([wire(p, "a"), wire(p, "b"), failLater(p)])));
+    await repaired(() => cluster.client.settle(id, "a", { value: "A" }));
     expect(await cluster.client.getRun(id)).toMatchObject({ Status: "failed" });
-    await repair(() => cluster.client.settle(id, "b", { value: "B" }));
+    await repaired(() => cluster.client.settle(id, "b", { value: "B" }));
     expect([await outputNow(), did]).toEqual([
       ["A", "B", null],
       ["a", "b", "ship"],
@@ -137,10 +141,10 @@ describe("a step with one attempt that the failure has aborted", () => {
   });
 
   test("can be settled in a cancelled child", async () => {
-    await fail(1, (p) => p.scope((p) => Promise.all([p.call(child, null, { id: "1" }), failWhen(p)])));
+    await fail((p) => p.scope((p) => Promise.all([p.call(child, null, { id: "1" }), failLater(p)])));
     await expect(cluster.client.retry(id)).rejects.toThrow("operation 1 of child/1");
     await cluster.client.settle("child/1", "wire", { value: "by hand" });
-    await repair(() => cluster.client.retry(id));
+    await repaired(() => cluster.client.retry(id));
     expect([await outputNow(), did]).toEqual([
       ["by hand", null],
       ["wire", "ship"],

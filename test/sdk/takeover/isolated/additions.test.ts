@@ -360,20 +360,72 @@ test("a loop that has spared the channels of a child continues with a worker of 
   expect(await cluster.client.result("job/1")).toBe("child/1");
 });
 
-test("the keys of a child that has compensated are stored so", async () => {
-  const child = workflow("child", { version: 1, keep: "result" }, async (p) => {
-    p.defer(() => p.step("refund", () => null));
-    await p.sleep("1h");
+describe("a retry with a cancelled child", () => {
+  const keys: string[] = [];
+  beforeEach(() => void (keys.length = 0));
+
+  function definitionsOf(version: Version) {
+    const { process } = releases[version];
+    const child = process("child", { version: 1 }, async (p) => {
+      await p.step("charge", ({ idempotencyKey }) => keys.push(idempotencyKey));
+      p.defer(() => p.step("refund", () => null));
+      await p.sleep("1h");
+    });
+    return [
+      process("job", { version: 1, timeout: "1m" }, (p) => p.scope((p) => p.call(child, null, { id: "1" }))),
+      child,
+    ] as const;
+  }
+
+  async function fail(version: Version) {
+    const processes = definitionsOf(version);
+    const client = clientOf(version);
+    const worker = releases[version].worker({
+      processes,
+      client,
+      clock: cluster.time,
+      grace: 0,
+      warn: () => undefined,
+    });
+    await client.start(processes[0], null, { id: "1" });
+    await cluster.advance("2m");
+    return worker;
+  }
+
+  test("is stored in layout 10, and waits for a worker that is newer than 0.4.0", async () => {
+    await fail("0.4.0");
+    await cluster.client.retry("job/1");
+    await cluster.advance("10s");
+    const checks = { ending: [], inTheWay: [] };
+    expect(await dataOf("job/1")).toMatchObject({ slct: 10, minRelease: "0.5", gaps: { children: {}, checks } });
+    expect((await cluster.client.getRun("job/1")).Problem).toMatchObject({ Code: "no_version" });
+    quietWorker({ processes: definitionsOf("today") });
+    await cluster.advance("40s");
+    expect([keys.length, new Set(keys).size]).toEqual([2, 2]);
   });
-  const job = workflow("job", { version: 1, timeout: "1m" }, (p) => p.scope((p) => p.call(child, null, { id: "1" })));
-  quietWorker({ workflows: [job, child] });
-  const run = await cluster.client.start(job, null, { id: "1" });
-  await cluster.advance("2m");
-  expect(await dataOf("child/1")).toMatchObject({ undone: true });
-  await run.retry();
+
+  test("by a client of 0.4.0 gives the child new keys in `childKeys`, which a new worker reads", async () => {
+    await fail("today");
+    await cluster.complete(clientOf("0.4.0").retry("job/1"));
+    await cluster.untilQuiescent();
+    const seed = (await dataOf("child/1")).seed.slice(32);
+    expect(await dataOf("job/1")).toMatchObject({ slct: 7, childKeys: { "1.1": { seed } } });
+    expect([keys.length, new Set(keys).size]).toEqual([2, 2]);
+  });
+});
+
+test("a run that has drawn after a reset is stored with its epochs, in layout 10", async () => {
+  deploy("today", async (p) => {
+    await p.step("point", () => null);
+    await p.loop(0, (_, p) => p.sleep("1h").then(() => p.random()));
+  });
+  const run = await start("1");
   await cluster.untilQuiescent();
-  const seed = (await dataOf("child/1")).seed.slice(32);
-  expect(await dataOf(run.id)).toMatchObject({ slct: 7, childKeys: { "1.1": { seed } } });
+  await run.reset("point");
+  await cluster.untilQuiescent();
+  expect(await dataOf(run.id)).toMatchObject({ slct: 3, journal: [{ op: "start" }, { op: "1", epoch: 1 }] });
+  await cluster.advance("61m");
+  expect(await dataOf(run.id)).toMatchObject({ slct: 10, loops: { "2": { n: 1, epoch: 1 } } });
 });
 
 test("a map, a request and its answer are stored so, and a replay reads them", async () => {
