@@ -223,7 +223,7 @@ def test_a_reset_draws_new_numbers_behind_its_step_and_a_replay_repeats_them(wor
         await asyncio.sleep(0.01)
         return [before, after, stored]
 
-    work(drawing, cached=0)
+    work(drawing)
     run = work.client.start(drawing)
     first = run.result(timeout=PATIENCE)
     run.reset("note")

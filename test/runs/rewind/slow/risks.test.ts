@@ -105,13 +105,13 @@ describe("a step with one attempt that the failure has aborted", () => {
     const main = workflow("main", { version: 1 }, code);
     startWorker({ workflows: [main, child] });
     await cluster.client.start(main, null, { id: "1" });
-    await pass("10s");
+    await pass(10_000);
   }
 
   async function repaired(call: () => Promise<unknown>): Promise<void> {
     outside.isDown = false;
     await call();
-    await pass("10s");
+    await pass(10_000);
   }
 
   const outputNow = async () => (await cluster.client.getRun(id)).Output;
