@@ -8,6 +8,7 @@ export class Bank {
   readonly #receipts = new Map<string, string>();
   #isBroken = true;
   #onRefund: (() => void) | undefined;
+  #onFailure: (() => void) | undefined;
 
   constructor(history: History) {
     this.#history = history;
@@ -28,6 +29,12 @@ export class Bank {
     this.#onRefund = resolve;
   });
 
+  nextFailure(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onFailure = resolve;
+    });
+  }
+
   call(order: Order, key: string, attempt: number, worker: WorkerInfo | undefined): EventOf<"call"> {
     const flaw = this.#isBroken ? order.fails : undefined;
     const isApplied = flaw === undefined || flaw === "loses its answer";
@@ -36,6 +43,7 @@ export class Bank {
     const receipt = isApplied && isCharge ? this.#charge(order, key) : undefined;
     if (isApplied && order.kind === "refund") this.#refund(order, key);
     if (order.kind === "refund") this.#onRefund?.();
+    if (hasFailed) this.#onFailure?.();
     return this.#history.add({ ...order, is: "call", key, worker, receipt, hasFailed });
   }
 

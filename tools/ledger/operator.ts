@@ -3,7 +3,7 @@
  */
 import type { RetryOut } from "../../sdk/client.js";
 import { isWorkflowName, type Repair, type Verb } from "./case.js";
-import { isOpen, lastOfEach, owes, type EventOf, type Run, type VerbOptions } from "./history.js";
+import { isOpen, lastOfEach, owes, type EventOf, type History, type Run, type VerbOptions } from "./history.js";
 import { nameOf } from "./paths.js";
 import { nth, type Stage } from "./stage.js";
 
@@ -153,15 +153,16 @@ function restartOf(stage: Stage, run: Run): Command {
   return { verb: "restart", run, call };
 }
 
-/** The operator makes a failed or unanswered call of the bank by hand, with the key of its step, and settles the step. */
+/**
+ * The operator makes a failed or unanswered call of the bank by hand, with the key of its step, and settles the step.
+ * If there is no such call yet, the operator waits for one.
+ */
 async function settlementFor(stage: Stage, action: Repair): Promise<Command | undefined> {
-  const { client, history, bank } = stage;
+  const { client, cluster, history, bank } = stage;
+  if (unfinishedCalls(history).length === 0)
+    await cluster.complete(bank.nextFailure(), { within: "1h" }).catch(() => undefined);
   const runs = await stage.look();
-  const answered = new Set(history.all("answer").map(({ call }) => call));
-  const unfinished = lastOfEach(history.all("call"), ({ path }) => path)
-    .filter((call) => call.kind !== "credit" && call.worker !== undefined)
-    .filter((call) => call.hasFailed || !answered.has(call.index));
-  const call = nth(unfinished, action.run);
+  const call = nth(unfinishedCalls(history), action.run);
   const run = runs.find(({ ID, path }) => ID === call?.run && call.path.startsWith(`${path}/`));
   if (call === undefined || run === undefined) return undefined;
   const step = call.kind === "bill" ? await callOf(stage, run, runs, call.path) : nameOf(call.path);
@@ -182,6 +183,13 @@ async function settlementFor(stage: Stage, action: Repair): Promise<Command | un
     dryRun: (given) => settle(() => "a receipt", given, true),
     call: (given) => settle(byHand, given, false),
   };
+}
+
+function unfinishedCalls(history: History): EventOf<"call">[] {
+  const answered = new Set(history.all("answer").map(({ call }) => call));
+  return lastOfEach(history.all("call"), ({ path }) => path)
+    .filter((call) => call.kind !== "credit" && call.worker !== undefined)
+    .filter((call) => call.hasFailed || !answered.has(call.index));
 }
 
 /** The `Op` with which `run` has called the activity at `path`. */
