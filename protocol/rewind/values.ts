@@ -83,12 +83,19 @@ export function inOrder(values: readonly ResultOut[]): ResultOut[] {
 
 /** Each commit of a loop repeats the values of its finished iterations. Beyond so many characters it only counts them. */
 const keptLengthMax = 2 * 1024;
+/** The service takes 64 levels, and the end of a run has these values within its journal, or within the loops around them. */
+const keptLevelsMax = 32;
+
+function isShallow(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  return levels > 0 && Object.values(value).every((inner) => isShallow(inner, levels - 1));
+}
 
 /** What a loop has received, after another iteration with these values. */
 export function withValues({ received = [], lostValues = 0 }: Received, { returned, lost }: Values): Received {
   const all = [...received, ...returned];
   const count = lostValues + lost + all.length;
   if (count === 0) return {};
-  const isWhole = count === all.length && JSON.stringify(all).length <= keptLengthMax;
+  const isWhole = count === all.length && JSON.stringify(all).length <= keptLengthMax && isShallow(all, keptLevelsMax);
   return isWhole ? { received: all } : { lostValues: count };
 }
