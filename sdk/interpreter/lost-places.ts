@@ -5,6 +5,7 @@
  * Steps and selects stay open until then. The start of a child and a close take effect without a wait, so they are postponed: they
  * have no entry in the journal yet, and a replay makes them again.
  */
+import { resultChannel } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { placeName } from "../../protocol/run.js";
 import { hasPlace, withPlaceName } from "./places.js";
@@ -20,6 +21,12 @@ export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
   const busy = busyBranches(run);
   for (const [op, { phase }] of run.places) if (phase === "lost") addBarrier(barriers, op, busy);
   return (op) => isBehind(barriers, op);
+}
+
+/** The result channels of the children whose starts are postponed. The service would tell a branch that waits there that they are gone. */
+export function postponedResults({ postponed }: Run): Set<string> {
+  const effects = Array.from(postponed.values(), ({ effect }) => effect);
+  return new Set(effects.flatMap((effect) => (effect.kind === "spawn" ? resultChannel(effect.spawn.id) : [])));
 }
 
 /** The takes of the lost places that need no older one. Another order than that of the code could deadlock with other runs. */

@@ -6,7 +6,7 @@
  */
 import { wholeSecond } from "../../protocol/failed-steps.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { selectsForLost, waitsForPlace } from "./lost-places.js";
+import { postponedResults, selectsForLost, waitsForPlace } from "./lost-places.js";
 import type { OpenSelect } from "./open.js";
 import { withPlaceName } from "./places.js";
 import type { Run, Timer } from "./run.js";
@@ -31,7 +31,9 @@ function queuesOf(run: Run): Queues {
   const { newWaits, newCalls } = run.open;
   const isBlocked = waitsForPlace(run);
   if (isBlocked === undefined) return { retakes: [], newWaits, newCalls };
-  const unblocked = (all: Iterable<OpenSelect>) => new Set([...all].filter(({ op }) => !isBlocked(op)));
+  const results = postponedResults(run);
+  const mustWait = ({ op, cases }: OpenSelect) => isBlocked(op) || cases.some(({ Chan }) => results.has(String(Chan)));
+  const unblocked = (all: Iterable<OpenSelect>) => new Set([...all].filter((select) => !mustWait(select)));
   return { retakes: selectsForLost(run), newWaits: unblocked(newWaits), newCalls: unblocked(newCalls) };
 }
 

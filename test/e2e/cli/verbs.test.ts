@@ -72,7 +72,8 @@ test.concurrent("a repair takes --force and --drop-signals", async () => {
     await p.step("ship", () => Promise.reject(new Failure("no truck")));
   });
   deploy({ workflows: [rental] });
-  await client().tell(await client().start(rental, null, { id: "1" }), "address", "Main Street");
+  await client().start(rental, null, { id: "1" });
+  await client().tell("rental/1", "address", "Main Street");
   await until("rental/1", ({ Status }) => Status === "failed");
   expect(await outputOf("run retry rental/1 --drop-signals --dry-run")).toMatch(/signal address .* would be dropped/);
   for (const verb of ["retry", "reset", "fork"]) {

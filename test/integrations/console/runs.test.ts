@@ -130,7 +130,8 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
       await p.step("ship", () => Promise.reject(new Failure("no truck")));
     });
     work({ processes: [rental] });
-    await client().tell(await client().start(rental, null, { id: "1" }), "address", "Main Street");
+    await client().start(rental, null, { id: "1" });
+    await client().tell("rental/1", "address", "Main Street");
     await client().getRun("rental/1", { until: "failed", wait: "30s" });
     const page = await visit("run/rental/1");
     await press(page, "Retry…");

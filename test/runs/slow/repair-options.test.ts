@@ -1,13 +1,13 @@
 /** The options `force` and `dropSignals` reach the rewind from the client, from a handle and over HTTP. */
 import { beforeEach, expect, test } from "vitest";
 import { effectSentences } from "../../../protocol/repair-text.js";
-import { Failure, workflow } from "../../../sdk/sdk.js";
+import { Failure, typed, workflow } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 
 useTestCluster();
 
 const id = "order/1";
-const order = workflow("order", { version: 1 }, async (p) => {
+const order = workflow("order", { version: 1, signals: { address: typed<string>() } }, async (p) => {
   await p.step("charge", () => null);
   p.defer(() => p.step("refund", () => null));
   await p.inbox("address");

@@ -10,6 +10,7 @@ import {
   process,
   recv,
   take,
+  type Child,
   type Need,
   type Place,
   type ProcessContext,
@@ -17,7 +18,7 @@ import {
 import { createTestCluster } from "../../../../testkit/testing.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
-useTestCluster({ clusterVersion: 3 });
+useTestCluster();
 beforeEach(async () => {
   await cluster.client.putLimit("db", 1);
   await cluster.client.putLimit("tokens", "1000/m");
@@ -263,6 +264,21 @@ describe("a workflow", () => {
     ])("loses no child if the %s ends without a wait", async ([, code]) => {
       await fork(plain, code);
       expect(await effects()).toEqual(["child"]);
+    });
+
+    test("lets another branch wait for a child that has not started yet", async () => {
+      let hand: (started: Child<null>) => void = () => undefined;
+      const other = await fork(
+        (p, rest) => {
+          const started = new Promise<Child<null>>((resolve) => (hand = resolve));
+          const waiter = p.go(async (p) => isFork(p) && (await p.select({ end: (await started).result })).ok);
+          return plain(p, rest).then(() => waiter);
+        },
+        (p) => Promise.resolve(hand(p.spawn(child, null))),
+      );
+      quietWorker({ processes: [child] });
+      await cluster.client.free(other);
+      expect(await resultOf("job/2")).toBe(true);
     });
 
     test("waits for a place that a thread has returned", async () => {
