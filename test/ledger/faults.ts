@@ -186,4 +186,14 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "a dry run leaves out the step before a bug": {
+    broke: "charged-twice",
+    program: main(charge(), { kind: "bug" }),
+    story: [start, { do: "reset" }],
+  },
+  "the dry run of a second reset leaves out the running first step": {
+    broke: "charged-twice",
+    program: main(charge({ seconds: 20 })),
+    story: [start, { do: "reset", from: 1, thenWait: "1s" }, { do: "reset" }],
+  },
 };
