@@ -133,7 +133,13 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await client().start(rental, null, { id: "1" });
     await client().tell("rental/1", "address", "Main Street");
     await client().getRun("rental/1", { until: "failed", wait: "30s" });
-    const page = await visit("run/rental/1");
+    const page = await visit("runs?q=rental/");
+    await page.getByLabel("Mark rental/1").check();
+    await press(page, "Retry 1 run…");
+    await see(page, /Runs again .*rental.1 charge new/);
+    await press(page, "Not now");
+
+    await go(page, "run/rental/1");
     await press(page, "Retry…");
     await see(page, "The run would get 1 signal again.");
     expect(await page.getByLabel("Force it").count()).toBe(0);
