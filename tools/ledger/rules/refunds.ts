@@ -52,7 +52,10 @@ function* refundMissing(facts: Facts): Iterable<string> {
         (one) => one.ID === debt.run && one.path === runOf(path) && one.CreatedAt <= debt.atMs,
       );
       if (run === undefined || (run.Status !== "failed" && run.Status !== "cancelled") || owes(run)) continue;
-      if (facts.isRefunded(debt.receipt, look) || isReleased(facts, run, path, debt, look)) continue;
+      // A worker may report the result of a slow step after a verb has taken the run from it, so the time of the call counts.
+      const call = before(facts.all("call"), debt).findLast(({ receipt }) => receipt === debt.receipt);
+      const since = debt.is === "call" ? debt : (call ?? debt);
+      if (facts.isRefunded(debt.receipt, look) || isReleased(facts, run, path, since, look)) continue;
       yield `${run.ID} is ${run.Status}, and neither refunds nor owes ${debt.receipt}`;
     }
   }
