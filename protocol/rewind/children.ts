@@ -45,7 +45,7 @@ export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Ch
 }
 
 /** Whether one of these entries has ended a wait for the result of this run, in whatever way. */
-export function isAwaitedIn(entries: readonly JournalEntry[], id: string): boolean {
+export function isAwaitedIn(entries: readonly Pick<JournalEntry, "is">[], id: string): boolean {
   const chan = resultChannel(id);
   return entries.some(({ is }) => {
     const operation = is.includes(chan) ? parseLabel(is) : undefined;

@@ -17,13 +17,30 @@ export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
   return way === "compensate" ? [] : (data.aborted ?? []).filter(repeats);
 }
 
-/** The steps that were due, running or in backoff. With a codec, the lease that tells of a step hides its name. */
-export function openSteps({ seen, data, open }: Rewind): { readonly op: string; readonly name: string | undefined }[] {
+export interface OpenStep {
+  readonly op: string;
+  /** With a codec, the lease that tells of a step hides its name. */
+  readonly name: string | undefined;
+  /** It has a result that the journal lacks, for example because the code has met a bug with that. */
+  readonly hasResult: boolean;
+}
+
+/** The steps that have no entry, and execute again. A run that continues gets the outcomes that it has kept of them. */
+export function openSteps({ seen, data, open, way }: Rewind): OpenStep[] {
   const recorded = new Set(data.journal.map(({ op }) => op));
+  const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
   const leased = leasedSteps(seen.state, data).filter(({ op }) => !recorded.has(op));
-  const steps = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
-  for (const { op, is } of open) if (stepNameIn(is) !== undefined) steps.set(op, stepNameIn(is));
-  return Array.from(steps, ([op, name]) => ({ op, name }));
+  const names = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
+  for (const { op, is } of open) if (stepNameIn(is) !== undefined) names.set(op, stepNameIn(is));
+  const again = [...names].filter(([op]) => way === "repeat" || !ended.has(op));
+  return again.map(([op, name]) => ({ op, name, hasResult: readAs(ended.get(op), "step")?.result !== undefined }));
+}
+
+/** A step can begin without a write. So a worker that holds the run, or has died with it, may be in one of which nothing tells. */
+export function mayHideStep(plan: Rewind): boolean {
+  const { state, done } = plan.seen;
+  const hasHadWorker = state.Status === "running" || (state.Attempt ?? 0) > 0;
+  return done === undefined && hasHadWorker && openSteps(plan).length === 0;
 }
 
 /**

@@ -91,7 +91,7 @@ function unrecordedRows(plan: Rewind): AgainOut[] {
     ...loops.map(([op]) => row(op, "running", { Kind: "loop" })),
     ...unkept.map(({ op }) => row(op, "failed", { Kind: "loop" })),
     ...aborted.map(({ op, is }) => row(op, "cancelled", step(stepNameIn(is)))),
-    ...openSteps(plan).map(({ op, name }) => row(op, "running", step(name))),
+    ...openSteps(plan).map(({ op, name, hasResult }) => row(op, hasResult ? "completed" : "running", step(name))),
   ];
 }
 

@@ -11,6 +11,7 @@
  * The other files of this folder say what follows from that: values.ts and children.ts for what lies outside the journal,
  * risks.ts for the refusals, dry-run.ts for the answer, and data.ts for what is stored. runs/rewind.ts makes the requests.
  */
+import { unpackRetries } from "../failed-steps.js";
 import { errorOf, isOperation, readAs } from "../format.js";
 import { cancelSelect } from "../frozen/names.js";
 import { inboxChannel, isMessage } from "../names.js";
@@ -45,7 +46,7 @@ export interface Rewind extends Rollback {
   readonly hasCompensated: boolean;
   /** The entries of its compensations, if it drops them. */
   readonly undoing: readonly JournalEntry[];
-  /** The steps and waits that had not ended, as entries without an outcome. */
+  /** The steps and waits whose outcomes the code has not got, as entries without one. */
   readonly open: readonly JournalEntry[];
 }
 
@@ -76,10 +77,11 @@ function behindUndo(journal: readonly JournalEntry[]): JournalEntry[] {
 }
 
 /** Open steps and waits get entries, so that `from` can name them. */
-function openEntriesOf(seen: Seen, { journal, retries = {}, begun = [], past }: RunningData): JournalEntry[] {
+function openEntriesOf(seen: Seen, data: RunningData): JournalEntry[] {
+  const { journal, begun = [], ended = [], past } = data;
   const recorded = new Set(journal.map(({ op }) => op));
   const waits = seen.state.Selects.map((select) => ({ op: select.ID, is: labelOfBodies(casesOf(select, seen)) }));
-  const steps = [...begun, ...Object.entries(retries).map(([op, { is }]) => ({ op, is }))];
+  const steps = [...begun, ...ended, ...Array.from(unpackRetries(data), ([op, { is }]) => ({ op, is }))];
   const left = seen.status === "terminated" ? (past?.entries ?? []).filter((entry) => readAs(entry, "left")) : [];
   const open = [...steps, ...waits, ...left].filter(({ op }) => /^[\d.@]+$/.test(op) && !recorded.has(op));
   return [...new Map(open.map(({ op, is }) => [op, { op, is, did: true as const }])).values()];

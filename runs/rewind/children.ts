@@ -1,7 +1,7 @@
 /**
  * Looks at the children of a run that is rewound, and changes none. protocol/rewind/children.ts decides what happens to each.
  */
-import { closedChannelOf, errorOf } from "../../protocol/format.js";
+import { closedChannelOf, errorOf, readAs } from "../../protocol/format.js";
 import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { isMessage } from "../../protocol/names.js";
@@ -12,6 +12,7 @@ import {
   fateOf,
   fateOfDeleted,
   hasTakeIn,
+  isAwaitedIn,
   isInterrupted,
   isWithObject,
   owes,
@@ -32,7 +33,7 @@ export interface KeptChild extends Child {
   readonly status: Seen["status"] | undefined;
   /**
    * - `certain`: the journal shows that the code waits for it.
-   * - `likely`: the dropped part has cancelled it.
+   * - `likely`: the dropped part has cancelled it, or has stopped waiting for it.
    * - `possible`: something else has cancelled or deleted it. Only the worker finds out whether the code waits for it.
    */
   readonly wanted: "certain" | "likely" | "possible";
@@ -74,21 +75,27 @@ function awaitedBy({ awaited, calls, open, seen, way }: Rewind, started: Readonl
   return new Set(way === "repeat" ? ids.filter((id) => started.has(id)) : ids);
 }
 
-/** Undefined if the run has not cancelled the child, so that its code gets what has become of it. */
+/** Undefined if the run has neither cancelled the child nor waited for it, so that its code gets what has become of it. */
 async function howWanted(
   service: Service,
-  { seen, removed }: Rewind,
+  { seen, data, removed }: Rewind,
   { id, isTask }: Child,
   { status, wasCalledOff, endedMs }: Look,
 ): Promise<KeptChild["wanted"] | undefined> {
+  const sinceMs = removed[0]?.t ?? 0;
+  // An interruption of the run ends its waits, and they leave no entry in the journal.
+  const lastWaits = data.past?.entries.filter(
+    (entry) => readAs(entry, "left") && (entry.t ?? 0) + (entry.ms ?? 0) >= sinceMs,
+  );
+  if (isAwaitedIn(lastWaits ?? [], id)) return "likely";
   const chan = await getChannel(service, cancelChannel(seen.space + id), { value: true });
   const reason = chan?.Closed ? await decode(service, chan.Value) : undefined;
   const cancellation = labelOf({ kind: "close", chan: cancelChannel(id) });
   const isByCaller = wasCalledOff || reason === callerEndedReason || removed.some(({ is }) => is === cancellation);
-  // A task also ends when its call takes too long.
-  if (!isByCaller && !(isTask && status !== "failed")) return status === undefined ? "possible" : undefined;
   if (!isByCaller && status === undefined) return "possible";
-  return (chan?.ClosedAt ?? endedMs ?? Infinity) >= (removed[0]?.t ?? 0) ? "likely" : "possible";
+  // A task also ends when its call takes too long.
+  if (!isByCaller && (!isTask || status === "failed")) return undefined;
+  return (chan?.ClosedAt ?? endedMs ?? Infinity) >= sinceMs ? "likely" : "possible";
 }
 
 interface Look extends Pick<KeptChild, "fate" | "status"> {

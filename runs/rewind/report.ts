@@ -1,6 +1,7 @@
 /**
  * The answer to a rewind: what it does to the run that the user has named, and to the children that continue with it.
  */
+import { mayHideStep } from "../../protocol/rewind/dropped-work.js";
 import { againOf, type ChildNotes } from "../../protocol/rewind/dry-run.js";
 import type { Rewind } from "../../protocol/rewind/rewind.js";
 import { abortedMax } from "../../protocol/run.js";
@@ -47,6 +48,13 @@ export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted
   add(report.Dropped, values?.dropped ?? []);
   report.Signals += values?.returning ?? 0;
   report.isCut ||= (plan.data.aborted?.length ?? 0) >= abortedMax;
+  if (mayHideStep(plan)) {
+    report.isCut = true;
+    warn(
+      report,
+      `A worker may have begun a step of ${state.ID} that it has not reported yet. That step executes again too.`,
+    );
+  }
   const [named] = dropped.named;
   if (named !== undefined)
     warn(

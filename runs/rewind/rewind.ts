@@ -41,7 +41,7 @@ export interface Order extends RewindOptions {
 
 export interface Call {
   readonly caller: Pick<Seen, "state" | "space" | "ownId" | "status">;
-  readonly child: Pick<KeptChild, "id" | "op" | "wanted">;
+  readonly child: Pick<KeptChild, "id" | "op" | "wanted" | "status">;
 }
 
 /** @returns undefined for a repeated request. @throws `bad_request`, `too_large`, `busy`, `encoded`, `version_mismatch` */
@@ -109,12 +109,17 @@ export async function checkChild(
   }
   if (fate.is !== "continues") return "same";
   const way = await withChild(service, order, async (own) => {
-    // Only its caller may retry a cancelled run, and that must not be the command which finishes a compensation.
-    if (own.way === "compensate" && order.calls?.at(-1)?.child.wanted !== "certain") throw owing(service, order);
+    if (own.way === "compensate" && !mayFinishCompensation(order)) throw owing(service, order);
     await check(service, own, order, report);
     return own.way;
   });
   return way === "repeat" ? "new" : "same";
+}
+
+/** A retry finishes the compensation of the run that the user has named, and of a child whose failure the journal shows. */
+function mayFinishCompensation({ calls }: Pick<Order, "calls">): boolean {
+  const child = calls?.at(-1)?.child;
+  return child === undefined || (child.wanted === "certain" && child.status === "failed");
 }
 
 function owing(service: Service, order: Order): Error {
@@ -132,8 +137,8 @@ export function checkRisks(
 ): void {
   const call = order.calls?.at(-1);
   for (const { kind, why, advice } of risks) {
-    // A retry of its caller has never finished the compensation of such a child.
-    if (kind === "secondRetry" && call && call.child.wanted !== "certain") continue;
+    // Another command than this one has finished the compensation of such a child.
+    if (kind === "secondRetry" && !mayFinishCompensation(order)) continue;
     if (order.isForced) warn(report, why);
     else {
       const ways = call ? [kind === "once" && advice, backToCall(order)].filter(Boolean).join(" ") : advice;

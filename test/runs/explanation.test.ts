@@ -152,7 +152,7 @@ const situations: Readonly<Record<string, Row>> = {
     says: ["It has a problem."],
     actions: ["resume", "timeline"],
     command: "remove the cause of this refusal, then slct run resume order/1",
-    page: ["Let the proxy or the token allow this request, then resume order/1."],
+    page: ["Remove the cause of this refusal, then resume order/1."],
   },
   "no attempts left": {
     facts: open("paused", problem("out_of_attempts")),

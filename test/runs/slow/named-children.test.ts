@@ -1,4 +1,4 @@
-/** A retry starts a child again also if the code gives it an `id`, which the old child still has. */
+/** A retry continues a child that the code has given an `id`, or deletes it so that it can start again. */
 import { beforeEach, expect, test } from "vitest";
 import { Failure, object, process, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
@@ -46,7 +46,7 @@ test.each([
   await cluster.client.previewRetry("main/1", options);
   expect(await statusOf(`ship/${id}`)).toBe(verb === "cancel" ? "cancelled" : "terminated");
   await expectRetryToComplete(options);
-  expect(begun).toEqual([`ship/${id}`, `ship/${id}`]);
+  expect(begun).toEqual("from" in options ? [`ship/${id}`, `ship/${id}`] : [`ship/${id}`]);
 });
 
 test("after a full limit has dropped it", async () => {
@@ -80,11 +80,11 @@ test("a message that has failed is sent again", async () => {
   await expectRetryToComplete();
 });
 
-test("a child without an id stays as it has ended, because the new one has another ID", async () => {
+test("a dropped child without an id stays as it has ended, because the new one has another ID", async () => {
   await startMain((p) => p.call(ship, null));
   const [first = ""] = begun;
   await cluster.client.terminate(first);
-  await expectRetryToComplete();
+  await expectRetryToComplete({ from: "ship" });
   expect(await statusOf(first)).toBe("terminated");
 });
 

@@ -65,7 +65,7 @@ test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }])
     const point = from === undefined ? {} : { from };
     const { Again, MaybeAgain } = await cluster.client.previewRetry(id, point);
     const offer = (await failureOf(cluster.client.previewRetry(id, { from: "pol" }))).message.replace(id, "");
-    const forked = await cluster.client.fork(id, { from: from ?? "8" });
+    const forked = await cluster.client.fork(id, { from: from ?? "8", force: true });
     expect(await cluster.client.retry(id, point)).toBe(true);
     const listed = [Again, MaybeAgain].map((list) => list.map(({ Op, Name, Status }) => `${Op} ${Name} ${Status}`));
     outcomes.push({ listed, offer, fork: await storedOf(forked.id), retry: await storedOf(id) });

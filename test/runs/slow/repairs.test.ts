@@ -174,9 +174,10 @@ describe("settle", () => {
     await beginSlow((p) => p.map(items, (item, p) => item(p)));
     trouble = undefined;
     const upload = { Name: "upload", Keys: "same" };
-    expect((await client.previewRetry(id)).Again).toMatchObject([{ Name: "charge" }, upload]);
-    expect((await client.settle(id, "charge", { value: 7 }, { dryRun: true })).Again).toMatchObject([upload]);
-    await client.settle(id, "charge", { value: 7 });
+    const force = true;
+    expect((await client.previewRetry(id, { force })).Again).toMatchObject([{ Name: "charge" }, upload]);
+    expect((await client.settle(id, "charge", { value: 7 }, { force, dryRun: true })).Again).toMatchObject([upload]);
+    await client.settle(id, "charge", { value: 7 }, { force });
     expect(await result()).toEqual([null, 7]);
   });
 

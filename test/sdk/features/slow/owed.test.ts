@@ -51,9 +51,9 @@ async function begin(code: Code, id = "1") {
 }
 
 /** @returns the steps that the retry has run */
-async function retried(id = "main/1"): Promise<string> {
+async function retried(id = "main/1", options: { readonly from?: string } = {}): Promise<string> {
   ran = [];
-  expect(await cluster.client.retry(id)).toBe(true);
+  expect(await cluster.client.retry(id, options)).toBe(true);
   await cluster.complete(cluster.client.result(id).catch(() => undefined));
   await cluster.untilQuiescent();
   return ran.join(" ");
@@ -126,7 +126,7 @@ test.for<[string, Code, string]>([
   down.clear();
   expect([await retried(), await end(), keys.get("refund")?.size]).toEqual([again, "ship is down", 1]);
   // Only now is its work undone, so that it can begin again.
-  expect([await retried(), keys.get("charge")?.size]).toEqual(["charge ship", 2]);
+  expect([await retried("main/1", { from: "start" }), keys.get("charge")?.size]).toEqual(["charge ship", 2]);
   expect(await idsOf("completed")).toContain("main/1");
 });
 
@@ -225,7 +225,7 @@ describe("the retry of a parent", () => {
     expect(await idsOf("owed")).toEqual(["payment/1"]);
     down.clear();
     expect([await retried(), await end()]).toEqual(["refund", "ship is down"]);
-    expect(await retried()).toBe("charge ship");
+    expect(await retried("main/1", { from: "payment" })).toBe("charge ship");
   });
 
   test.for<[string, Code]>([
