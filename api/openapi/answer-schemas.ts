@@ -2132,7 +2132,10 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           required: ["ID", "Op", "Kind", "Status", "Keys"],
         },
       },
-      Complete: { description: "False: the lists were cut.", type: "boolean" },
+      Complete: {
+        description: "False: the lists were cut, or a step may have begun that the run has not stored.",
+        type: "boolean",
+      },
       Owed: {
         description:
           "Runs that have a failed compensation. The retry only finishes that, and they end with their first error again.",
