@@ -22,8 +22,15 @@ const pauseMaxMs = 365 * 86_400_000;
 const jitter = 0.2;
 
 /** The same for every attempt of a step, and different for all other steps of all runs. */
-export function idempotencyKey({ seed, retried }: Pick<RunningData, "seed" | "retried">, op: string): string {
-  return new Random(keySeed(seed), `step ${inRound(op, retried?.keys)}`).uuid();
+export function idempotencyKey(data: Keyed, { op, is }: Pick<JournalEntry, "op" | "is">): string {
+  return new Random(keySeed(data.seed), `step ${inRound(keyName(data, { op, is }), data.retried?.keys)}`).uuid();
+}
+
+type Keyed = Pick<RunningData, "seed" | "retried" | "keyOwners">;
+
+/** The name from which the keys of a step or a child follow: its operation, unless other work has used the keys of that. */
+export function keyName({ keyOwners }: Keyed, { op, is }: Pick<JournalEntry, "op" | "is">): string {
+  return (keyOwners?.[op] ?? is) === is ? op : `${op} ${is}`;
 }
 
 /** The attempts of a step that have ended, with those whose worker died. */

@@ -41,7 +41,7 @@ export interface RunningData extends StoredInput, RunNotes {
   /**
    * Older workers would replay it wrongly.
    * - `0.4`: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value.
-   * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom` or `retried.scheduledAt`, or it has drawn in a later epoch.
+   * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
    */
   readonly minRelease?: MinRelease | undefined;
   /** Only clients of 0.4.0 write it. */
@@ -93,6 +93,11 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly interrupted?: string;
   /** A `p.defer` in an earlier epoch has no effect: it belongs to the original of a fork, or has compensated already. */
   readonly defersFrom?: number | undefined;
+  /**
+   * The labels of the steps and children that had followed a failure, and that a retry has dropped, by operation. Other work that
+   * the code now does at such an operation must not get their idempotency keys.
+   */
+  readonly keyOwners?: { readonly [op: string]: string } | undefined;
   /** The steps that the code has aborted after they had begun, unless the journal tells how they have ended. */
   readonly aborted?: readonly AbortedStep[] | undefined;
   readonly gaps?: Gaps;
@@ -125,6 +130,8 @@ export interface ChildChecks {
   readonly ending: readonly string[];
   /** Those of them whose IDs the code needs again. */
   readonly inTheWay: readonly string[];
+  /** The children were created before this time of the log. A later run with such an ID is none of them. */
+  readonly beforeMs: number;
   readonly isForced?: true;
 }
 
@@ -399,6 +406,8 @@ export interface Notes extends StepNotes {
   readonly activity?: string;
   /** Of the mark `undo` after an interruption: whether the code has begun further work when it knew of that. */
   readonly cleanedUp?: boolean;
+  /** Of the mark `undo`: the children after whose results the code has called `p.defer`. */
+  readonly undoes?: readonly string[];
   /** Of a map: how many items run at once from here on. A replay needs this. */
   readonly concurrency?: number;
   /** Of a map in an iteration that has ended. */

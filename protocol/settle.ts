@@ -82,8 +82,21 @@ function nameOf({ is, activity }: Target): string {
   return activity === undefined ? (nameIn(is) ?? is) : `${nameIn(is)}.${activity}`;
 }
 
+/** The ID of the workflow that this target has called, with its namespace. Undefined for a step and for an activity. */
+function workflowOf({ space }: Seen, { child, activity }: Target): string | undefined {
+  return child !== undefined && activity === undefined ? space + child : undefined;
+}
+
+/** The call of a workflow gets an outcome only if that run cannot give it one. */
+export function objectionToCall(seen: Seen, target: Target): string | undefined {
+  const child = workflowOf(seen, target);
+  return (
+    child && `${nameOf(target)} is a workflow that ${seen.state.ID} has called. Settle a step of ${child} instead.`
+  );
+}
+
 /** @returns the one target with this operation or name, or why there is none */
-export function chooseTarget({ state, space }: Seen, targets: readonly Target[], name: string): Target | string {
+export function chooseTarget({ state }: Seen, targets: readonly Target[], name: string): Target | string {
   const exact = targets.find(({ op }) => op === name);
   const found = exact ? [exact] : targets.filter((one) => nameOf(one) === name || one.activity === name);
   const listed = (some: readonly Target[]) =>
@@ -99,8 +112,6 @@ export function chooseTarget({ state, space }: Seen, targets: readonly Target[],
   }
   if (found.length > 1)
     return `${state.ID} has ${found.length} steps with this name: ${listed(found)}. Give the operation of one, such as ${target.op}.`;
-  if (target.child !== undefined && target.activity === undefined)
-    return `${nameOf(target)} is a workflow that ${state.ID} has called. Settle a step of ${space}${target.child} instead.`;
   return target;
 }
 

@@ -17,7 +17,7 @@ import type { Seen } from "../protocol/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, storedLength } from "./outline.js";
 import { repairOut } from "./repair.js";
-import { droppedChildren } from "./rewind/children.js";
+import { droppedChildren, noChildren, risksOfSpent } from "./rewind/dropped-children.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, type Report } from "./rewind/report.js";
 import { checkRisks } from "./rewind/rewind.js";
@@ -130,9 +130,9 @@ async function checkedFork(
   });
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
-  checkRisks(service, risksOf(plan), options, report);
+  checkRisks(service, [...risksOf(plan), ...(await risksOfSpent(service, plan))], options, report);
   const { named, inTheWay } = await droppedChildren(service, plan);
-  const dropped = { cancelled: [], ending: [], inTheWay: [], named: [...named, ...inTheWay] };
+  const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
   addRun(report, plan, { resumed: new Map(), dropped, deleted: [], values: undefined });
   return { data: { ...data, ...(data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } }) }, report };
 }

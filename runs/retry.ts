@@ -60,7 +60,7 @@ async function retryFailed(
 
 function adviceFor({ status, done, run }: Seen): string {
   if (status === "paused") return " Resume it instead.";
-  if (done) return " Fork it to run it again.";
+  if (done) return run ? " Fork it to run it again." : " It has kept no journal, so start it again.";
   return run?.retries ? ' With "now", its failing steps are tried at once.' : "";
 }
 

@@ -6,10 +6,20 @@ import { errorOf } from "../protocol/format.js";
 import { cancelChannel, resultChannel, resultOwner } from "../protocol/frozen/names.js";
 import { stepNameIn } from "../protocol/operation.js";
 import type { CloseItem } from "../protocol/requests.js";
+import { laterRun } from "../protocol/rewind/children.js";
+import type { Rewind } from "../protocol/rewind/rewind.js";
 import { abortedAgain } from "../protocol/rewind/dropped-work.js";
 import type { Completion, DoneData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
-import { chooseTarget, failedTargets, openTargets, settledOut, withOutcome, type Target } from "../protocol/settle.js";
+import {
+  chooseTarget,
+  failedTargets,
+  objectionToCall,
+  openTargets,
+  settledOut,
+  withOutcome,
+  type Target,
+} from "../protocol/settle.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
@@ -24,6 +34,7 @@ import {
   type RewindOptions,
 } from "./repair.js";
 import { planRetry } from "./retry.js";
+import { keptChildren } from "./rewind/children.js";
 import { carryOut } from "./rewind/rewind.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, hasEnded } from "./states.js";
@@ -104,8 +115,9 @@ async function openTarget(
   const hasCalls = state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => resultOwner(Chan)));
   const data = hasCalls || run.task ? await readOutline(service, state, run, {}) : { journal: [], ...run };
   const target = chooseTarget(seen, openTargets(seen, data, step), step);
-  if (typeof target !== "string") return target;
-  if (!isUnreported(state, run)) throw service.error("bad_request", target);
+  const objection = typeof target === "string" ? target : objectionToCall(seen, target);
+  if (objection === undefined) return target as Target;
+  if (!isUnreported(state, run)) throw service.error("bad_request", objection);
   if (await isRepeated(service, state, requestId)) return undefined;
   throw service.error("lock_error", `The worker of ${state.ID} has not reported its steps yet.`);
 }
@@ -135,6 +147,7 @@ async function settleFailed(service: Service, seen: Seen, done: DoneData, option
   }
   const target = chooseTarget(seen, failedTargets(failed), step);
   if (typeof target === "string") throw service.error("bad_request", target);
+  await checkCall(service, failed, target);
   const Settled = settledOut(seen, target);
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const { child } = target;
@@ -149,6 +162,15 @@ async function settleFailed(service: Service, seen: Seen, done: DoneData, option
   if (effects === undefined) return {};
   const Again = effects.Again?.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op) ?? [];
   return { ...effects, Again, Settled, Warnings: [mayHaveEffect, ...(effects.Warnings ?? [])] };
+}
+
+/** @throws `bad_request` for the call of a workflow that can still give its own outcome */
+async function checkCall(service: Service, plan: Rewind, target: Target): Promise<void> {
+  const objection = objectionToCall(plan.seen, target);
+  if (objection === undefined) return;
+  const child = (await keptChildren(service, plan)).find(({ id }) => id === target.child);
+  // The result channel of a later run with that ID is not that of the child.
+  if (child?.fate.is !== "refused" || child.fate === laterRun) throw service.error("bad_request", objection);
 }
 
 /** The step with one attempt that the cancellation of this run has aborted, if the user has named one. */

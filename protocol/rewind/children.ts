@@ -9,10 +9,9 @@ import { cancelSelect, resultChannel, resultOwner } from "../frozen/names.js";
 import { isMessage } from "../names.js";
 import { caseOps, namesChannel, parseLabel } from "../operation.js";
 import { owedBy, planCompensation, retriedRun } from "../owed.js";
-import { childKey } from "../random.js";
 import { startSelect, taskOf, type DoneData, type JournalEntry, type RunningData, type StoredData } from "../run.js";
 import type { Seen } from "../summary.js";
-import { exchangeIn, withFailedIterations } from "./values.js";
+import { exchangeIn, hasOwnId, withFailedIterations } from "./values.js";
 
 export interface Child {
   /** Without its namespace. */
@@ -31,8 +30,7 @@ export function childrenIn(seed: string, entries: readonly JournalEntry[]): Chil
   return withFailedIterations(entries).flatMap((entry) => {
     const { op, child: id, activity } = entry;
     if (id === undefined) return [];
-    const isNamed = !id.endsWith(childKey(seed, op, readAs(entry, "effect")?.round));
-    return { id, op, isNamed, isTask: activity !== undefined };
+    return { id, op, isNamed: hasOwnId(seed, entry), isTask: activity !== undefined };
   });
 }
 
@@ -114,6 +112,16 @@ function refused(why: string): Fate {
   return { is: "refused", why };
 }
 
+/**
+ * Whether the ID of a child has been started again by somebody else.
+ * @param beforeMs a time of the log at which the child existed
+ */
+export function isLaterRun({ state, run }: Seen, parent: string, beforeMs: number): boolean {
+  return state.CreatedAt > beforeMs && run?.parent !== parent;
+}
+
+export const laterRun = refused("it is gone, and a later run has its ID. Delete that run first");
+
 /** The run is open, but it was cancelled, its time is over, or it only finishes its compensations. */
 export function isInterrupted({ state, run }: Seen): boolean {
   const listens = state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
@@ -133,7 +141,8 @@ export function isWithObject({ done }: Seen, data: RunningData | undefined): boo
   return !hasOutcome && exchanges.some(({ Op }) => Op === caseOps.send);
 }
 
-/** A new task would lack the keys of this one, its settled step, or the record that its only attempt has begun. */
-function hasOwnPast({ retried, ended = [], aborted = [] }: StoredData): boolean {
-  return Boolean(retried?.keys) || ended.length > 0 || aborted.some(({ once }) => once);
+/** A new task would lack the keys of this one, the token that it has handed out, its settled step, or the record that its only attempt has begun. */
+function hasOwnPast({ retried, journal = [], ended = [], aborted = [] }: StoredData): boolean {
+  const isPending = journal.some((entry) => readAs(entry, "step")?.result);
+  return Boolean(retried?.keys) || isPending || ended.length > 0 || aborted.some(({ once }) => once);
 }

@@ -27,7 +27,7 @@ export interface Outside {
 /** The members about work that has not ended, and about the end. */
 const transient = ["retries", "moreRetries", "begun", "waits", "next", "admission", "queued", "interrupted", "undone"];
 /** These belong to the part that a new epoch drops. */
-const ofOldEpoch = ["ended", "partial", "childKeys"];
+const ofOldEpoch = ["ended", "partial", "childKeys", "keyOwners"];
 
 export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const { data: old, way, journal, loops, at, startsOver } = plan;

@@ -57,6 +57,22 @@ export function droppedLoops({ data, journal, removed: [first], loops, way }: Re
   return new Map(Object.entries({ ...data.loops, ...loops }).filter(([op, frame]) => !stays(op, frame)));
 }
 
+/** The starts of children in the finished iterations of the loops that begin again, as far as the timeline has kept them. */
+export function startsOfIterations(plan: Rewind): JournalEntry[] {
+  const { data, removed, loops, way } = plan;
+  const point = removed[0]?.op ?? "";
+  const running = [...droppedLoops(plan).keys()].filter((op) => !(op in loops) || follows(op, point));
+  const ended = way === "repeat" ? removed.filter((entry) => readAs(entry, "loop")).map(({ op }) => op) : [];
+  const isInside = (op: string) => [...running, ...ended].some((loop) => op.startsWith(`${loop}@`));
+  return (data.past?.entries ?? []).filter(({ op, child }) => child !== undefined && isInside(op)) as JournalEntry[];
+}
+
+/** Whether the branch of `point` asks for `op`, or for the operation around it, after `point`. */
+function follows(op: string, point: string): boolean {
+  const branch = point.slice(0, point.lastIndexOf(".") + 1);
+  return op.startsWith(branch) && Number.parseInt(op.slice(branch.length)) > Number(point.slice(branch.length));
+}
+
 /** Workers up to 0.4 have not noted what the finished iterations of a loop have received. The timeline has their last signals. */
 export function unnotedSignals({ seen, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
   const unnoted = [...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined);

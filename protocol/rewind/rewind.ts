@@ -15,13 +15,14 @@ import { unpackRetries } from "../failed-steps.js";
 import { errorOf, isOperation, readAs } from "../format.js";
 import { cancelSelect } from "../frozen/names.js";
 import { inboxChannel, isMessage } from "../names.js";
-import { labelOfBodies, nameIn, namesChannel, parseLabel } from "../operation.js";
+import { caseOps, labelOfBodies, nameIn, namesChannel, parseLabel } from "../operation.js";
 import { isOwedMark, owedBy, planCompensation } from "../owed.js";
 import { marks, startSelect, type JournalEntry, type RunningData, type StoredData } from "../run.js";
 import type { Seen } from "../summary.js";
 import { casesOf } from "../timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
 import { endOp, rollBack, type Rollback } from "./rollback.js";
+import { exchangeIn } from "./values.js";
 
 export interface RewindRequest {
   readonly verb: "retry" | "settle" | "reset" | "fork";
@@ -54,14 +55,17 @@ export interface Rewind extends Rollback {
 export function rewind(seen: Seen, data: RunningData, request: RewindRequest): Rewind | string {
   const open = openEntriesOf(seen, data);
   const undoing = behindUndo(data.journal);
-  const hasCompensated = seen.done?.run?.undone ?? behindUndo([...data.journal, ...open]).length > 0;
+  // A run that has ended by itself has no open work. In the others, that may be the first compensation.
+  const isCutShort = seen.done === undefined || seen.status === "terminated";
+  const hasCompensated =
+    seen.done?.run?.undone ?? behindUndo([...data.journal, ...(isCutShort ? open : [])]).length > 0;
   const common = { seen, data, request, open, hasCompensated, startsOver: false, undoing: [] };
   const owed = seen.done && planCompensation(data, seen.done);
   const isRetry = request.verb === "retry" || request.verb === "settle";
   if (owed && isRetry) return objectionToCompensating(common, owed) ?? { ...common, ...owed, way: "compensate" };
 
   if (isRetry && request.from === undefined) {
-    if (!hasCompensated) return { ...common, ...toFailure(seen, data), way: "continue" };
+    if (!hasCompensated) return { ...common, ...toFailure(seen, data, request), way: "continue" };
     return { ...common, ...toFirstStep(data, request), undoing, way: "repeat", startsOver: true };
   }
   const rollback = objectionToRepeating(common) ?? toStep(common);
@@ -90,10 +94,19 @@ function openEntriesOf(seen: Seen, data: RunningData): JournalEntry[] {
 // -------------------------------------------------------------------------------------------------------------- points
 
 /** A run that was terminated before it failed has no failure to remove. */
-function toFailure({ done, status }: Seen, data: RunningData): Rollback {
+function toFailure({ done, status }: Seen, data: RunningData, { dropsSignals }: RewindRequest): Rollback {
   const error = done && "error" in done.result ? done.result.error : undefined;
   const hasNoFailure = status === "terminated" && !data.journal.some(({ op }) => op === marks.failed);
-  return rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
+  const rollback = rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
+  return dropsSignals && rollback.removed.every(({ op }) => op === marks.failed) ? toLastValue(rollback) : rollback;
+}
+
+/** No operation has failed, so the code has thrown because of the last value that it has received. */
+function toLastValue(rollback: Rollback): Rollback {
+  const { journal, removed } = rollback;
+  const at = journal.findLastIndex((entry) => exchangeIn(entry)?.Op === caseOps.recv);
+  const last = journal[at];
+  return last ? { ...rollback, journal: journal.toSpliced(at, 1), at, removed: [last, ...removed] } : rollback;
 }
 
 /** The waits before the first step stay, unless their signals are to be dropped. */

@@ -6,6 +6,7 @@ import { cancelSelect } from "../frozen/names.js";
 import { caseOps, stepNameIn } from "../operation.js";
 import { owedBy } from "../owed.js";
 import { marks, type JournalEntry } from "../run.js";
+import { childrenIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
 import { exchangeIn } from "./values.js";
@@ -58,6 +59,27 @@ function undoneWork(plan: Rewind): Risk | undefined {
     kind: "undone",
     why: `${ID} has compensated its work, so the results of earlier steps that it keeps may be undone.${twice}`,
     advice: 'Go back to its first step, or to "start".',
+  };
+}
+
+/**
+ * The completed children with an ID from the code that a compensation has undone, or that are compensations themselves. The next
+ * start finds such a child, so its work does not happen again.
+ */
+export function spentChildren({ data, journal, undoing, way, hasCompensated }: Rewind): string[] {
+  if (way !== "repeat" || !hasCompensated) return [];
+  const kept = new Set(journal.map(({ child }) => child));
+  const undone = data.journal.find(({ op }) => op === marks.undo)?.undoes ?? [];
+  const compensations = childrenIn(data.seed, undoing).flatMap(({ id, isNamed }) => (isNamed ? id : []));
+  return [...undone, ...compensations].filter((id) => !kept.has(id));
+}
+
+/** @param id of one of the {@link spentChildren} that still exists, with its namespace */
+export function spentChildRisk({ seen }: Rewind, id: string): Risk {
+  return {
+    kind: "undone",
+    why: `${seen.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
+    advice: `Delete ${id} first.`,
   };
 }
 

@@ -9,6 +9,7 @@ import { replyKeyIn } from "../ask.js";
 import { readAs } from "../format.js";
 import { isPrivateTo } from "../names.js";
 import { caseOps, parseLabel } from "../operation.js";
+import { childKey } from "../random.js";
 import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../run.js";
 
 /** The value that the run has received or sent with this entry. */
@@ -31,6 +32,11 @@ function failedIn(entry: JournalEntry): FailedIteration | undefined {
   return readAs(entry, "loop")?.failedIteration;
 }
 
+/** Whether the code has given the child of this entry its ID. @param seed that of the run */
+export function hasOwnId(seed: string, entry: JournalEntry): boolean {
+  return !entry.child?.endsWith(childKey(seed, entry.op, readAs(entry, "effect")?.round));
+}
+
 /** What the finished iterations of the loops among these entries have received, by the operations of the loops. */
 export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, Received][] {
   return entries.flatMap((entry): [string, Received][] => {
@@ -50,11 +56,18 @@ export interface Values {
 }
 
 /** @param loops the running loops that are dropped with the entries */
-export function valuesIn(id: string, entries: readonly JournalEntry[], loops: readonly Received[] = []): Values {
+export function valuesIn(
+  { id, seed }: { readonly id: string; readonly seed: string },
+  entries: readonly JournalEntry[],
+  loops: readonly Received[] = [],
+): Values {
   const all = withFailedIterations(entries);
   const exchanges = all.flatMap((entry) => exchangeIn(entry) ?? []);
   const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
-  const children = new Set(all.flatMap(({ child }) => child ?? []));
+  // A child with an ID from the code is not started again.
+  const children = new Set(
+    all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),
+  );
   const accepted = new Set(all.flatMap(({ op, answer }) => (answer && !answer.error ? op : [])));
   const returns = ({ Select, Chan, Data }: ResultOut): boolean => {
     if (fed.has(Chan) || children.has(letterOf(Data).from ?? "")) return false;

@@ -10,7 +10,8 @@ import type { Child } from "../../protocol/rewind/children.js";
 import type { ChildChecks, RunningData } from "../../protocol/run.js";
 import { inGroups } from "../repair.js";
 import type { Service } from "../service.js";
-import { lookAt, lookAtDropped } from "./children.js";
+import { lookAt } from "./children.js";
+import { lookAtDropped } from "./dropped-children.js";
 import { newReport } from "./report.js";
 import { checkChild, continueChild, forChild, makeWay } from "./rewind.js";
 
@@ -28,20 +29,27 @@ export type ChildrenOutcome = { readonly waitsFor: string } | { readonly childre
 /** @throws `bad_request` or `encoded` if a child can neither continue nor start again */
 export async function continueCancelled(
   service: Service,
-  { state, data: { seed, retried }, wanted, ending, inTheWay, isForced }: Wanted,
+  { state, data: { seed, retried }, wanted, ending, inTheWay, beforeMs, isForced }: Wanted,
 ): Promise<ChildrenOutcome> {
   const space = namespaceOf(state.ID);
-  const caller = { state, space, ownId: splitId(state.ID).id, status: "running" } as const;
+  const caller = {
+    state,
+    space,
+    ownId: splitId(state.ID).id,
+    status: "running",
+    isCompensating: retried?.isOwed === true,
+  } as const;
   const verb = retried?.step === undefined ? "retry" : "reset";
   const deleted: string[] = [];
   for (const id of ending) {
-    const dropped = await lookAtDropped(service, { ...caller, verb }, { id, isNamed: inTheWay.includes(id) });
-    const [open] = dropped?.ending ?? [];
+    const dropped = await lookAtDropped(service, { ...caller, verb, beforeMs }, { id, isNamed: inTheWay.includes(id) });
+    // A run that one of them has started after the rewind is not cancelled, and may never end.
+    const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));
     if (open !== undefined) return { waitsFor: space + open };
-    deleted.push(...(dropped?.inTheWay ?? []));
+    deleted.push(...dropped.inTheWay);
   }
   const children = await inGroups(service, wanted, async (own, child) => {
-    return { ...child, ...(await lookAt(own, space, child)), wanted: "likely" as const };
+    return { ...child, ...(await lookAt(own, caller, child, { beforeMs })), wanted: "likely" as const };
   });
   const open = children.find(({ fate }) => fate.is === "ending");
   if (open) return { waitsFor: space + open.id };

@@ -7,7 +7,7 @@ import type { Rewind } from "../../protocol/rewind/rewind.js";
 import { abortedMax } from "../../protocol/run.js";
 import type { AgainOut, DroppedOut } from "../../protocol/runs.js";
 import { listedMax, type Effects } from "../repair.js";
-import type { DroppedChildren } from "./children.js";
+import type { DroppedChildren } from "./dropped-children.js";
 import type { RunValues } from "./values.js";
 
 export interface Report {

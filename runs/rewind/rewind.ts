@@ -4,6 +4,7 @@
  * It first checks the whole tree, which is also the dry run. So a refusal changes nothing. Then it writes the children before
  * their parents, so that a caller that dies on the way only has to repeat the request.
  */
+import { isMessage } from "../../protocol/names.js";
 import type { NewRepair } from "../../protocol/repair.js";
 import type { CloseItem } from "../../protocol/requests.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../protocol/rewind/data.js";
@@ -20,7 +21,8 @@ import { newRepair, type Effects, type RewindOptions } from "../repair.js";
 import { forget } from "../restart.js";
 import type { Service } from "../service.js";
 import { apart, unless, withRun } from "../states.js";
-import { droppedChildren, keptChildren, type DroppedChildren, type KeptChild } from "./children.js";
+import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
+import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
 import { planRewind } from "./plan.js";
 import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
 import { valuesOf, type RunValues } from "./values.js";
@@ -40,7 +42,7 @@ export interface Order extends RewindOptions {
 }
 
 export interface Call {
-  readonly caller: Pick<Seen, "state" | "space" | "ownId" | "status">;
+  readonly caller: Pick<Seen, "state" | "space" | "ownId" | "status"> & { readonly isCompensating: boolean };
   readonly child: Pick<KeptChild, "id" | "op" | "wanted" | "status">;
 }
 
@@ -81,11 +83,11 @@ async function findingsOf(service: Service, plan: Rewind, order: Order): Promise
 async function check(service: Service, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
   const { kept, dropped, values } = findings;
-  checkRisks(service, risksOf(plan, values.lost), order, report);
+  checkRisks(service, [...risksOf(plan, values.lost), ...(await risksOfSpent(service, plan))], order, report);
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
   for (const child of kept.filter(({ fate, wanted }) => fate.is !== "stays" && wanted !== "possible")) {
-    const Keys = await checkChild(service, forChild(service, order, plan.seen, child), child, below);
+    const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
     resumed.set(plan.seen.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
   }
   addRun(report, plan, { resumed, dropped, deleted: [...namedAgain(kept), ...dropped.inTheWay], values });
@@ -97,7 +99,7 @@ async function check(service: Service, plan: Rewind, order: Order, report: Repor
 export async function checkChild(
   service: Service,
   order: Order,
-  { fate }: Pick<KeptChild, "fate">,
+  { fate, status }: Pick<KeptChild, "fate" | "status">,
   report: Report,
 ): Promise<AgainOut["Keys"]> {
   const id = childIdIn(order);
@@ -107,7 +109,8 @@ export async function checkChild(
     warn(report, `${id} has been cancelled, and has not ended. Its caller waits for that, and then lets it continue.`);
     return "new";
   }
-  if (fate.is !== "continues") return "same";
+  // The steps of a handler have keys of their own for each message.
+  if (fate.is !== "continues") return isMessage(id) && status !== "cancelled" ? "new" : "same";
   const way = await withChild(service, order, async (own) => {
     if (own.way === "compensate" && !mayFinishCompensation(order)) throw owing(service, order);
     await check(service, own, order, report);
@@ -149,11 +152,17 @@ export function checkRisks(
 
 function backToCall({ calls = [] }: Pick<Order, "calls">): string {
   const [{ caller, child } = { caller: undefined, child: undefined }] = calls;
+  if (caller?.isCompensating)
+    return `Finish its work by hand, and settle its call: it is operation ${child.op} of ${caller.state.ID}.`;
   const point = child?.op === undefined ? "a step before that" : `its call: give "from" with ${child.op}`;
   return `To start it again with new idempotency keys, send ${caller?.state.ID} back to ${point}.`;
 }
 
 // ------------------------------------------------------------------------------------------------------------ children
+
+function callerOf({ seen, way }: Rewind): Call["caller"] {
+  return { ...seen, isCompensating: way === "compensate" };
+}
 
 /** The order with which a child continues. */
 export function forChild(
@@ -211,7 +220,8 @@ function isForWorker({ fate, wanted, isNamed, isTask }: KeptChild): boolean {
   return fate.is !== "again" || (isNamed && !isTask);
 }
 
-function gapsOf({ data }: Rewind, { kept, dropped }: Findings, order: Order): Pick<Gaps, "children" | "checks"> {
+function gapsOf(plan: Rewind, { kept, dropped }: Findings, order: Order): Pick<Gaps, "children" | "checks"> {
+  const { data } = plan;
   // An earlier rewind that no worker has completed has left its decisions.
   const children: Record<string, boolean> = { ...data.gaps?.children };
   for (const { id, fate, wanted } of kept)
@@ -221,7 +231,10 @@ function gapsOf({ data }: Rewind, { kept, dropped }: Findings, order: Order): Pi
   const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
   const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
   if (ending.length === 0 && !kept.some(isForWorker)) return { children };
-  return { children, checks: { ending, inTheWay, ...(order.isForced && { isForced: true }) } };
+  return {
+    children,
+    checks: { ending, inTheWay, beforeMs: childrenBeforeMs(plan), ...(order.isForced && { isForced: true }) },
+  };
 }
 
 /** @returns false for a repeated request */
@@ -233,7 +246,7 @@ async function apply(service: Service, plan: Rewind, order: Order, findings: Fin
   const continued = kept.filter(({ fate, wanted }) => fate.is === "continues" && wanted === "certain");
   const inTheWay = [...namedAgain(kept.filter((child) => !isForWorker(child))), ...dropped.inTheWay];
   if (continued.length + inTheWay.length > 0 && (await isRepeated(service, seen.state, requestId))) return false;
-  for (const child of continued) await continueChild(service, forChild(service, order, seen, child));
+  for (const child of continued) await continueChild(service, forChild(service, order, callerOf(plan), child));
   await makeWay(service, whole(inTheWay));
 
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t };

@@ -37,11 +37,12 @@ const returnedLengthMax = 1024 * 1024;
 export async function valuesOf(service: Service, plan: Rewind): Promise<RunValues> {
   const { seen, data, request, loops } = plan;
   const entries = await droppedExchanges(service, plan);
+  const run = { id: seen.ownId, seed: data.seed };
   const running = droppedLoops(plan);
-  const all = valuesIn(seen.ownId, entries, [...running.values()]);
+  const all = valuesIn(run, entries, [...running.values()]);
   // The worker returns the values of the loops that it drops.
   const cut = [...running].flatMap(([op, frame]) => (op in loops ? [] : frame));
-  const returned = request.dropsSignals ? [] : valuesIn(seen.ownId, entries, cut).returned;
+  const returned = request.dropsSignals ? [] : valuesIn(run, entries, cut).returned;
   const unread = await unreadValues(service, plan);
   const unnoted = unnotedSignals(plan, new Map([...running, ...receivedByLoops(entries)]));
   const discarded = request.dropsSignals ? inOrder([...all.returned, ...all.dropped]) : all.dropped;
@@ -71,14 +72,14 @@ function droppedOut({ seen }: Rewind, { Select: Op, Chan, Data }: ResultOut, nam
   return { ID, Op, Kind: "value", Name: seen.space + chan };
 }
 
-/** The dropped entries that have a value, or that decide about one. A retry that continues drops only failures. */
+/** The dropped entries that have a value, or that decide about one. A retry that continues drops only failures, unless it drops a signal. */
 async function droppedExchanges(service: Service, plan: Rewind): Promise<JournalEntry[]> {
   const { seen, request, journal, removed, undoing, way } = plan;
   // An outline has each label at least once, so most long journals need no second read.
   const mayHaveValues = [...journal, ...removed, ...undoing].some(
     (entry) => isOperation(entry.op) && readAs(entry, "wait", "loop"),
   );
-  if (way !== "repeat" || !mayHaveValues) return [];
+  if (!mayHaveValues || !(way === "repeat" || (way === "continue" && request.dropsSignals))) return [];
   const entries: JournalEntry[] = [];
   let length = 0;
   for await (const entry of originals(service, seen.state, [...removed, ...undoing])) {

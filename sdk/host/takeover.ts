@@ -79,7 +79,7 @@ export class Inheritance {
     // Before a step with one attempt begins, its host stores that the worker has died in it.
     const isWrong = (entry: JournalEntry) => {
       if (errorOf(entry)?.message !== died(entry.is, 1).message) return false;
-      const id = attemptId(state.ID, data, { idempotencyKey: idempotencyKey(data, entry.op), attempt: 1 });
+      const id = attemptId(state.ID, data, { idempotencyKey: idempotencyKey(data, entry), attempt: 1 });
       const neverCame = isUnbroken && entry.w === this.#worker && state.UpdatedAt - (entry.t ?? 0) < keptMsMin;
       return kept.has(id) || neverCame;
     };

@@ -257,6 +257,7 @@ function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
 function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
+  run.given = entry;
   enterEpoch(run, entry);
   if (wait) run.nowMs = Math.max(run.nowMs, wait.firedAt);
   if (op === cancelSelect) return wait && cancel(run, wait);
@@ -282,7 +283,8 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
 /** Nothing else runs any more. */
 function beginUndo(run: Run): Turn {
   const wentOn = run.wentOn.length > 0 && { wentOn: [...run.wentOn] };
-  mark(run, marks.undo, { ...wentOn, ...(isCancelled(run) && { cleanedUp: run.hasCleanedUp }) });
+  const undoes = run.undoes.size > 0 && { undoes: [...run.undoes] };
+  mark(run, marks.undo, { ...wentOn, ...undoes, ...(isCancelled(run) && { cleanedUp: run.hasCleanedUp }) });
   endOperation(run, "");
   run.phase = { is: "undoing", causes: thrownBy(run) ?? [] };
   return { kind: "undo" };

@@ -18,8 +18,21 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const { journal, loops, ended } = run;
   const { received } = run.takeover;
-  const { seed, task, callers, input, none, dates, timeoutMs, timeoutFrom, retried, needs, childKeys, defersFrom } =
-    run.data;
+  const {
+    seed,
+    task,
+    callers,
+    input,
+    none,
+    dates,
+    timeoutMs,
+    timeoutFrom,
+    retried,
+    needs,
+    childKeys,
+    defersFrom,
+    keyOwners,
+  } = run.data;
   const { isApart } = journal;
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
@@ -43,6 +56,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(run.aborted.size > 0 && { aborted: [...run.aborted.values()] }),
     ...(run.older.length > 0 && { older: run.older }),
     ...(childKeys && { childKeys }),
+    ...(keyOwners && { keyOwners }),
     ...(needs && { needs }),
     ...storedHeaders(run.headers),
     turn: run.turns + 1,

@@ -7,7 +7,7 @@
 import type { ResultOut } from "../../protocol/answers.js";
 import { readAs } from "../../protocol/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
-import { caseOps, labelOf, namesChannel, parseLabel } from "../../protocol/operation.js";
+import { caseOps, labelOf, nameIn, namesChannel, parseLabel } from "../../protocol/operation.js";
 import { isOwedMark, reopened } from "../../protocol/owed.js";
 import { childrenIn, type Child } from "../../protocol/rewind/children.js";
 import { inOrder, valuesIn } from "../../protocol/rewind/values.js";
@@ -44,7 +44,7 @@ export function withFittingJournal(run: Run, given: RunningData): RunningData | 
   // A compensation that has finished must not run again under another operation.
   if (at < (given.gaps?.at ?? Infinity) || given.retried?.isOwed) throw broken;
   const received = withReturned(run, given, given.journal.slice(at));
-  return { ...given, journal: given.journal.slice(0, at), received };
+  return { ...given, ...keyOwnersOf(given, given.journal.slice(at)), journal: given.journal.slice(0, at), received };
 }
 
 /** The children that the code waits for, and about which the rewind has not decided. */
@@ -84,6 +84,7 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   const received = withReturned(run, run.origin.data, dropped, ended);
   return {
     ...data,
+    ...keyOwnersOf(data, dropped),
     // Another send at that place has another value.
     received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
     // A reset has freed the places of the state.
@@ -91,6 +92,21 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
     journal: kept.filter(({ op }) => !isLost(spawned.get(op))),
     loops: Object.fromEntries(loops.filter(([op]) => asked.has(op))),
   };
+}
+
+/** Each commit repeats them. The first ones are those at which the code takes another way. */
+const keyOwnersMax = 1000;
+
+/** A `catch` may have used the operations at which the code now does other work. The first owner of an operation keeps it. */
+function keyOwnersOf(
+  { keyOwners }: RunningData,
+  dropped: readonly JournalEntry[],
+): Pick<RunningData, "keyOwners" | "minRelease"> {
+  const work = dropped.filter(({ is }) => nameIn(is) !== undefined);
+  const room = Math.max(0, keyOwnersMax - Object.keys(keyOwners ?? {}).length);
+  if (work.length === 0) return {};
+  const owners = Object.fromEntries(work.slice(0, room).map(({ op, is }) => [op, is]));
+  return { keyOwners: { ...owners, ...keyOwners }, minRelease: "0.5" };
 }
 
 function keptEntries({ origin: { data }, probe }: Run): JournalEntry[] {
@@ -109,9 +125,11 @@ function isAwaited({ probe }: Run, entries: readonly JournalEntry[], id: string)
 /** The values that the code has still to get, with those of the entries and loops that are dropped. */
 function withReturned(
   { origin }: Run,
-  { gaps, received = [] }: RunningData,
+  { seed, gaps, received = [] }: RunningData,
   entries: readonly JournalEntry[],
   loops: readonly Received[] = [],
 ): readonly ResultOut[] {
-  return gaps?.dropsSignals ? received : inOrder([...valuesIn(origin.id, entries, loops).returned, ...received]);
+  return gaps?.dropsSignals
+    ? received
+    : inOrder([...valuesIn({ id: origin.id, seed }, entries, loops).returned, ...received]);
 }

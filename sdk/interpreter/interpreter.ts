@@ -6,7 +6,9 @@
  * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
  */
 import type { Json } from "../../protocol/answers.js";
-import { readAs } from "../../protocol/format.js";
+import { closedChannelOf, readAs } from "../../protocol/format.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { hasOwnId } from "../../protocol/rewind/values.js";
 import { marks, type Completion, type JournalEntry, type StoredInput, type WrittenError } from "../../protocol/run.js";
 import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
@@ -96,7 +98,7 @@ export function step(run: Run, input: Input): void {
     case "owed":
       return void (run.owed ??= { error: input.error });
     case "deferred":
-      return void (run.hasDeferred = true);
+      return deferred(run);
     case "valueRefused":
       return void (run.hasRefusedValue ||= !isRecorded(run));
     case "noRetry":
@@ -142,6 +144,14 @@ export function mustStore(run: Run): boolean {
   // A place at a rate stays reserved until it is spent, so that must not wait for the end of a long step.
   if (hasPlace(run, "used")) return true;
   return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
+}
+
+/** A rewind must not take the result of a child with an ID from the code again, if a compensation has undone that. */
+function deferred(run: Run): void {
+  run.hasDeferred = true;
+  const id = run.given && resultOwner(closedChannelOf(run.given));
+  const start = id === undefined ? undefined : run.journal.entries.findLast(({ child }) => child === id);
+  if (id !== undefined && start && hasOwnId(run.data.seed, start)) run.undoes.add(id);
 }
 
 function end(run: Run, outcome: Completion): void {

@@ -107,7 +107,9 @@ function dropIteration(
   return {
     dropped,
     spared,
-    values: isBuiltIn(run.origin.process) ? undefined : valuesIn(run.origin.id, dropped, inner),
+    values: isBuiltIn(run.origin.process)
+      ? undefined
+      : valuesIn({ id: run.origin.id, seed: run.data.seed }, dropped, inner),
   };
 }
 
@@ -182,7 +184,7 @@ function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readon
   const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));
   const loops = Object.fromEntries([...run.loops].filter(([op]) => op.startsWith(inside)));
   if (JSON.stringify(journal).length <= lastMax) return { frame, journal, loops, ...callsOf(run, inside), ...causes };
-  const { returned, lost } = valuesIn(run.origin.id, journal, Object.values(loops));
+  const { returned, lost } = valuesIn({ id: run.origin.id, seed: run.data.seed }, journal, Object.values(loops));
   const received = withValues(frame, { returned: [], dropped: [], lost: lost + returned.length });
   const hadEffects = journal.some((entry) => readAs(entry, "effect", "loop") ?? exchangeIn(entry));
   return {

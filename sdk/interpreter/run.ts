@@ -97,6 +97,9 @@ export interface Run {
   owed: Owed | undefined;
   /** The code has something to undo. */
   hasDeferred: boolean;
+  /** The entry with which this turn began, and the children after whose results the code has called `p.defer`. */
+  given: JournalEntry | undefined;
+  readonly undoes: Set<string>;
   /** See {@link RunningData.refusedValue}. */
   hasRefusedValue: boolean;
   /** Only while a retry is completed: see gaps.ts. */
@@ -363,6 +366,8 @@ export function newRun(origin: Origin): Run {
     wentOn: [],
     keeps: "all",
     hasDeferred: false,
+    given: undefined,
+    undoes: new Set(),
     slot: undefined,
     owed: undefined,
     hasRefusedValue: data.refusedValue ?? false,

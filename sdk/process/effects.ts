@@ -20,6 +20,8 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
+import { keyName } from "../../protocol/attempts.js";
+import { labelOf } from "../../protocol/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
@@ -57,7 +59,9 @@ function begin<Input, Output>(
   const prefix = key === undefined ? undefined : process.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? childKey(seed, op, round), before);
-  const keysOf = (op: string) => childKeys?.[op]?.seed ?? keys ?? childKeySeed(seed, op, retried?.keys);
+  const is = labelOf({ kind: "spawn", name: process.name });
+  const keysOf = (op: string) =>
+    childKeys?.[op]?.seed ?? keys ?? childKeySeed(seed, keyName(run.data, { op, is }), retried?.keys);
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.

@@ -64,6 +64,7 @@ describe("a dropped child", () => {
     await p.sleep("1h");
   });
   const agent = childOf((p) => p.scope((p) => p.call(booking, null)), "agent");
+  const caller = childOf((p) => p.call(booking, null), "caller");
   const trip = (child: typeof booking): Code => {
     return (p) => effect(p, "plan").then(() => p.call(child, null));
   };
@@ -71,7 +72,22 @@ describe("a dropped child", () => {
   test.for([booking, agent])("compensates before its successor begins: $name", async (child) => {
     await begin(trip(child), { workflows: [booking, agent] });
     const { Cancelled } = await repair(() => client.reset(id, "plan"));
-    expect([Cancelled?.length, did]).toEqual([1, ["plan", "reserve", "release", "plan", "reserve"]]);
+    expect([Cancelled?.at(-1), did]).toEqual([
+      expect.stringContaining(child.name),
+      ["plan", "reserve", "release", "plan", "reserve"],
+    ]);
+  });
+
+  test.for<[string, Code]>([
+    ["below a child that only calls it", (p) => p.call(caller, null)],
+    [
+      "in a finished iteration",
+      (p) => p.loop(0, async (n, p) => (n === 0 ? p.spawn(booking, null) && 1 : p.done(await p.sleep("2h")))),
+    ],
+  ])("is cancelled too: %s", async ([, code]) => {
+    await begin((p) => effect(p, "plan").then(() => code(p)), { workflows: [booking, caller] });
+    await repair(() => client.reset(id, "plan"));
+    expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
 
   test("pauses the run if its compensation fails, until that is finished", async () => {
@@ -173,6 +189,53 @@ describe("a retry is refused", () => {
     await repair(() => client.reset(id, call));
     expect(await client.getRun(id)).toMatchObject({ Status: "completed" });
   });
+});
+
+test("a later run with the ID of a child is left alone", async () => {
+  const child = childOf((p) => effect(p, "charge").then(() => fragile(p)));
+  await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
+  await client.start(child, null, { id: "1", ifEnded: "restart" });
+  await cluster.advance("1m");
+  for (const options of [{}, { from: "child" }])
+    await expect(client.retry(id, options)).rejects.toThrow(/a later run has .* ID\. Delete that run first/);
+});
+
+test("the call of a deleted child can be settled, which is the way out of a debt", async () => {
+  const refund = childOf((p) => fragile(p, "refund"));
+  await begin(
+    async (p) => {
+      p.defer(() => p.call(refund, null));
+      await fragile(p);
+    },
+    { workflows: [refund] },
+  );
+  await expect(client.settle(id, "child", { value: null })).rejects.toThrow("Settle a step of child/");
+  await cluster.advance("8 days");
+  await expect(client.retry(id)).rejects.toThrow("settle its call: it is operation 2 of main/1");
+  await repair(() => client.settle(id, "2", { value: null }));
+  expect(await outputOf()).toEqual({ Status: "failed", why: "ship is down" });
+});
+
+test("a cancelled activity that awaits its completion keeps its token", async () => {
+  const tokens: string[] = [];
+  const sign = activity<null, string>("desk", "sign");
+  const handOut = implement(sign, (_, { token, pending }) => {
+    tokens.push(token);
+    return pending();
+  });
+  await begin(
+    besideFailure((p) => p.call(sign, null)),
+    { activities: [handOut] },
+  );
+  await repair(() => client.retry(id));
+  await repair(() => client.resolve(String(tokens[0]), "signed"));
+  expect([await outputOf(), tokens.length]).toEqual(["signed", 1]);
+});
+
+test("a message whose handler has failed is listed with new keys", async () => {
+  const desk = object("desk", { version: 1 }, { initial: () => 0, handlers: { ship: (o) => fragile(o) } });
+  await begin((p) => p.call(desk.of("a").ship), { workflows: desk.workflows });
+  expect((await client.previewRetry(id)).Again).toMatchObject([{ Kind: "call", Keys: "new" }]);
 });
 
 test("a call that has failed by its time can be settled", async () => {

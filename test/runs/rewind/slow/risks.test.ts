@@ -30,6 +30,24 @@ describe("a run that has compensated", () => {
     expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
   });
 
+  test.for(["charge", "refund"])("does not skip a %s that is a child with an ID from the code", async (name) => {
+    const child = workflow("child", { version: 1 }, (p) => effect(p, name));
+    const work = (p: ProcessContext, own: string) => (own === name ? p.call(child, null, { id: "1" }) : effect(p, own));
+    await begin(
+      async (p) => {
+        await work(p, "charge");
+        p.defer(() => work(p, "refund"));
+        await fragile(p);
+      },
+      { workflows: [child] },
+    );
+    await expect(client.retry(id)).rejects.toThrow("would not run again. Delete child/1 first.");
+    await client.deleteState("child/1", { force: true });
+    await client.retry(id);
+    await cluster.advance("1m");
+    expect(did).toEqual(["charge", "refund", "charge", "refund"]);
+  });
+
   test("does not compensate again if it is forced behind that work", async () => {
     await begin(ordering(refund));
     const { Warnings } = await client.reset(id, "pack", { force: true });
@@ -69,6 +87,23 @@ describe("a run whose compensation has failed", () => {
     await repair(() => client.retry(id));
     expect([await outputOf(), did.slice(2)]).toMatchObject([{ Status: "failed" }, ["release", "refund"]]);
   });
+});
+
+test("a step does not get the idempotency key that a catch has used at its place", async () => {
+  const keys = new Map<string, string>();
+  const mail = (p: ProcessContext, name: string) =>
+    p.step(name, ({ idempotencyKey }) => void keys.set(idempotencyKey, name));
+  await begin(async (p) => {
+    await fragile(p).then(null, async (error: unknown) => {
+      await mail(p, "sorry");
+      throw error;
+    });
+    await mail(p, "shipped");
+  });
+  await client.retry(id);
+  await cluster.advance("1m");
+  await repair(() => client.retry(id));
+  expect([...keys.values()]).toEqual(["sorry", "shipped"]);
 });
 
 test("a fork undoes only its own work", async () => {

@@ -1,6 +1,6 @@
 /** What a rewind does with the values that a run has received, and with what it draws. */
 import { describe, expect, test } from "vitest";
-import { encrypted, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -58,6 +58,26 @@ test("a dry run counts the signals that return, and names those that it drops", 
   await repair(() => client.retry(id, { dropSignals: true }));
   await tell("yes", "yes");
   expect(await outputOf()).toEqual(["yes", "yes"]);
+});
+
+test("a retry can drop the signal because of which the code has thrown", async () => {
+  await begin(async (p) => {
+    const notes = [await note(p), await note(p)];
+    if (notes.includes("no")) throw new Failure("declined");
+    return notes;
+  });
+  await tell("first", "no");
+  const { Dropped } = await client.previewRetry(id, { dropSignals: true });
+  await repair(() => client.retry(id, { dropSignals: true }));
+  await tell("yes");
+  expect([Dropped, await outputOf()]).toMatchObject([[{ Op: "2" }], ["first", "yes"]]);
+});
+
+test("the signal of a child with an ID from the code returns, because that child does not run again", async () => {
+  const teller = workflow("teller", { version: 1 }, (p) => p.tell(id, "note", "once"));
+  await begin((p) => p.call(teller, null, { id: "1" }).then(() => note(p)), { workflows: [teller] });
+  await repair(() => client.reset(id, "start"));
+  expect(await outputOf()).toBe("once");
 });
 
 test("a signal returns that the code has read because of a failure", async () => {

@@ -396,7 +396,7 @@ describe("a retry with a cancelled child", () => {
     await fail("0.4.0");
     await cluster.client.retry("job/1");
     await cluster.advance("10s");
-    const checks = { ending: [], inTheWay: [] };
+    const checks = { ending: [], inTheWay: [], beforeMs: expect.any(Number) as number };
     expect(await dataOf("job/1")).toMatchObject({ slct: 10, minRelease: "0.5", gaps: { children: {}, checks } });
     expect((await cluster.client.getRun("job/1")).Problem).toMatchObject({ Code: "no_version" });
     quietWorker({ processes: definitionsOf("today") });
