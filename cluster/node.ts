@@ -168,8 +168,8 @@ export interface StateRecord {
 
 export interface StateFilter {
   readonly prefix: string;
-  /** `open`: neither done nor failed. */
-  readonly status?: Status | "open";
+  /** `open`: neither done nor failed. `active`: pending or running. */
+  readonly status?: Status | "open" | "active";
   /** Each as `name=value`. A state must have all. */
   readonly labels?: readonly string[];
   /** `sinceMs <= updatedAtMs < beforeMs` */

@@ -138,15 +138,15 @@ export class Findings {
   async #sample(scope: string, hasWorkers: boolean): Promise<Iterable<State>> {
     const prefix = this.#query.prefix.startsWith(scope) ? this.#query.prefix : scope;
     const states = new Map<string, State>();
-    const take = (status: "pending" | "running", order: "oldest" | "newest") => {
+    const take = (status: "pending" | "active", order: "oldest" | "newest") => {
       const full = states.size + sampledMax;
       const query = { prefix, status, order, limit: sampledMax };
       return search(this.#store, query, (state) => states.set(state.id, state).size >= full);
     };
     await take("pending", "oldest");
-    if (hasWorkers) await take("running", "newest");
-    // This also finds the run that a worker has given back between the two searches.
-    if (hasWorkers || states.size >= sampledMax) await take("pending", "newest");
+    if (states.size >= sampledMax) await take("pending", "newest");
+    // Separate searches for the two statuses would both miss a run that changes its status meanwhile.
+    if (hasWorkers) await take("active", "newest");
     return states.values();
   }
 

@@ -50,6 +50,7 @@ export function matches(
 
 function statusesOf(status: StateFilter["status"]): readonly Status[] {
   if (status === undefined) return statuses;
+  if (status === "active") return ["pending", "running"];
   return status === "open" ? ["waiting", "pending", "running", "paused"] : [status];
 }
 
