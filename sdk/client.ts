@@ -93,6 +93,7 @@ export type {
 export type {
   AgainOut,
   AttemptOut,
+  DroppedOut,
   ErrorOut,
   ItemsOut,
   QueueOut,

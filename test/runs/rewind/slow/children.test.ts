@@ -95,7 +95,8 @@ describe("a dropped child", () => {
     const { Cancelled: [cancelled = ""] = [] } = await client.reset(id, "plan");
     await cluster.advance("1h");
     const { Problem } = await client.getRun(id);
-    expect(Problem).toMatchObject({ Code: "refused", Message: expect.stringContaining(`Retry ${cancelled} first`) });
+    expect(Problem?.Code).toBe("refused");
+    expect(Problem?.Message).toContain(`Retry ${cancelled} first`);
     await repair(() => client.retry(cancelled).then(() => client.resumeRun(id)));
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
@@ -219,9 +220,9 @@ test("the call of a deleted child can be settled, which is the way out of a debt
 test("a cancelled activity that awaits its completion keeps its token", async () => {
   const tokens: string[] = [];
   const sign = activity<null, string>("desk", "sign");
-  const handOut = implement(sign, (_, { token, pending }) => {
-    tokens.push(token);
-    return pending();
+  const handOut = implement(sign, (_, attempt) => {
+    tokens.push(attempt.token);
+    return attempt.pending();
   });
   await begin(
     besideFailure((p) => p.call(sign, null)),

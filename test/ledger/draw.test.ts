@@ -1,0 +1,26 @@
+/**
+ * CI plays fixed seeds, so a statement or an action that none of them draws would never be tested.
+ */
+import { expect, test } from "vitest";
+import { drawCase } from "../../tools/ledger/draw.js";
+
+const cases = Array.from({ length: 300 }, (_, at) => JSON.stringify(drawCase(at + 1)));
+
+function drawn(member: string): string {
+  const found = cases.join("").matchAll(new RegExp(`"${member}":"(\\w+)"`, "g"));
+  return [...new Set(Array.from(found, ([, name]) => name))].sort().join(" ");
+}
+
+test("a seed always draws the same case, and no other seed draws it", () => {
+  expect(JSON.stringify(drawCase(7))).toBe(cases[6]);
+  expect(new Set(cases).size).toBe(cases.length);
+});
+
+test("the seeds of CI draw every kind of statement and of action", () => {
+  expect(drawn("kind")).toMatchInlineSnapshot(
+    `"activity all approval ask bug call charge go loop map message request scope signal since sleep spawn take try uuid"`,
+  );
+  expect(drawn("do")).toMatchInlineSnapshot(
+    `"approve ask cancel crash deploy fork lose outage reset restart retention retry schedule settle start tell terminate"`,
+  );
+});
