@@ -17,7 +17,7 @@ import { cancelSelect } from "../frozen/names.js";
 import { inboxChannel, isMessage } from "../names.js";
 import { caseOps, labelOfBodies, nameIn, namesChannel, parseLabel } from "../operation.js";
 import { isOwedMark, owedBy, planCompensation } from "../owed.js";
-import { marks, startSelect, type JournalEntry, type RunningData, type StoredData } from "../run.js";
+import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type StoredData } from "../run.js";
 import type { Seen } from "../summary.js";
 import { casesOf } from "../timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
@@ -98,15 +98,26 @@ function toFailure({ done, status }: Seen, data: RunningData, { dropsSignals }: 
   const error = done && "error" in done.result ? done.result.error : undefined;
   const hasNoFailure = status === "terminated" && !data.journal.some(({ op }) => op === marks.failed);
   const rollback = rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
+  if (data.task && status !== "failed" && taskOf(data)?.retry?.attempts !== 1) return toAttempt(rollback);
   return dropsSignals && rollback.removed.every(({ op }) => op === marks.failed) ? toLastValue(rollback) : rollback;
+}
+
+/** An activity that was cancelled while it awaited its completion executes again, with the same key and the same token. */
+function toAttempt(rollback: Rollback): Rollback {
+  const at = rollback.journal.findIndex((entry) => readAs(entry, "step")?.result);
+  return withoutEntry(rollback, at);
 }
 
 /** No operation has failed, so the code has thrown because of the last value that it has received. */
 function toLastValue(rollback: Rollback): Rollback {
+  const at = rollback.journal.findLastIndex((entry) => exchangeIn(entry)?.Op === caseOps.recv);
+  return withoutEntry(rollback, at);
+}
+
+function withoutEntry(rollback: Rollback, at: number): Rollback {
   const { journal, removed } = rollback;
-  const at = journal.findLastIndex((entry) => exchangeIn(entry)?.Op === caseOps.recv);
-  const last = journal[at];
-  return last ? { ...rollback, journal: journal.toSpliced(at, 1), at, removed: [last, ...removed] } : rollback;
+  const entry = journal[at];
+  return entry ? { ...rollback, journal: journal.toSpliced(at, 1), at, removed: [entry, ...removed] } : rollback;
 }
 
 /** The waits before the first step stay, unless their signals are to be dropped. */

@@ -217,7 +217,7 @@ test("the call of a deleted child can be settled, which is the way out of a debt
   expect(await outputOf()).toEqual({ Status: "failed", why: "ship is down" });
 });
 
-test("a cancelled activity that awaits its completion keeps its token", async () => {
+test("a cancelled activity that awaits its completion executes again with the same token", async () => {
   const tokens: string[] = [];
   const sign = activity<null, string>("desk", "sign");
   const handOut = implement(sign, (_, attempt) => {
@@ -230,7 +230,8 @@ test("a cancelled activity that awaits its completion keeps its token", async ()
   );
   await repair(() => client.retry(id));
   await repair(() => client.resolve(String(tokens[0]), "signed"));
-  expect([await outputOf(), tokens.length]).toEqual(["signed", 1]);
+  expect(await outputOf()).toBe("signed");
+  expect(tokens).toEqual([tokens[0], tokens[0]]);
 });
 
 test("a message whose handler has failed is listed with new keys", async () => {
