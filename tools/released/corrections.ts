@@ -48,6 +48,53 @@ export const corrections: readonly Correction[] = [
       "test/sdk/features/owed.test.ts": ["a retry that would repeat nothing is refused"],
     }),
   },
+  {
+    kind: "repeated an effect",
+    why: "A retry finished a refund, and the same command then charged again. The second one now needs `from` or `force`.",
+    tests: testsOf("0.4.0", {
+      "test/sdk/features/owed.test.ts": [
+        "a compensation that has failed in a",
+        "a compensation that has failed in one of",
+        "a compensation that has failed in the second",
+        "the retry of a parent > finishes the compensation",
+      ],
+    }),
+  },
+  {
+    kind: "repeated an effect",
+    why: "A retry started a cancelled child again, which executed its finished steps again. The child now continues.",
+    tests: testsOf("0.4.0", {
+      "test/runs/named-children.test.ts": [
+        "after terminate of the child 1, with the options {}",
+        "after cancel of the child",
+        "a child without an id stays",
+      ],
+      "test/runs/repeated-children.test.ts": [
+        "a child in a ",
+        "a child with an ID gets",
+        "a child without a timeline gets",
+        "a run further down gets",
+      ],
+    }),
+  },
+  {
+    kind: "repeated an effect",
+    why: "A repair executed an aborted step with one attempt again, or made a compensation run twice. It now needs `force`.",
+    tests: testsOf("0.4.0", {
+      "test/runs/repairs.test.ts": ["settle > of a failed run repeats the steps that its failure has aborted"],
+      "test/runs/outline.test.ts": ["after undoing"],
+    }),
+  },
+  {
+    kind: "lost data",
+    why: "A retry from a step dropped the accepted signals that the run had read in a loop. They now return to their inbox.",
+    tests: testsOf("0.4.0", { "test/sdk/features/workflow.test.ts": ["a label follows its variable through a loop"] }),
+  },
+  {
+    kind: "hung",
+    why: "A retry blocked while a child compensated, and then gave up. It is now accepted, and the run waits for the child.",
+    tests: testsOf("0.4.0", { "test/runs/repeated-children.test.ts": ["a retry waits for a short compensation"] }),
+  },
 ];
 
 /** A break of the promise to earlier programs that is known and not yet mended. */

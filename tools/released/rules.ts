@@ -91,7 +91,10 @@ export const notPublic: readonly TestRule[] = [
           "channels of processes that are forgotten > so that another process",
         ],
       }),
-      ...testsOf("0.4.0", { "test/sdk/limits/releases.test.ts": ["three releases share "] }),
+      ...testsOf("0.4.0", {
+        "test/sdk/limits/releases.test.ts": ["three releases share "],
+        "test/sdk/process/ending.test.ts": ["loops > keep what the body returns"],
+      }),
     ],
   },
   {
@@ -103,11 +106,14 @@ export const notPublic: readonly TestRule[] = [
   },
   {
     asserts: "a complete list of routes or members",
-    tests: testsOf("0.3.0", {
-      "test/e2e/readme.test.ts": ["the program of the README > is the worker for the README"],
-      "test/sdk/client/routes.test.ts": ["every route of the running service"],
-      "test/sdk/worker/log.test.ts": ["a line for each failure > names the process"],
-    }),
+    tests: [
+      ...testsOf("0.3.0", {
+        "test/e2e/readme.test.ts": ["the program of the README > is the worker for the README"],
+        "test/sdk/client/routes.test.ts": ["every route of the running service"],
+        "test/sdk/worker/log.test.ts": ["a line for each failure > names the process"],
+      }),
+      ...testsOf("0.4.0", { "test/sdk/client/routes.test.ts": ["every route of the running service"] }),
+    ],
   },
   {
     asserts: "the number of the cluster version",
