@@ -123,7 +123,7 @@ describe("today", () => {
     await letGo();
     expect(await outcome()).toBe("gone");
     isDown = false;
-    await expect(cluster.client.retry("main/1")).rejects.toThrow(/job\/1.*deleted/);
+    await expect(cluster.client.retry("main/1")).rejects.toThrow(/job\/1.*a later run has its ID.*"from"/);
     expect((await cluster.client.getRun("job/1")).Status).toBe("failed");
   });
 
