@@ -2,7 +2,7 @@
  * What a repair does to children and to received values, in the sentences that the command and the console show.
  */
 import { countText } from "./phrase.js";
-import type { DroppedOut, RetryOut } from "./runs.js";
+import { unreadOp, type DroppedOut, type RetryOut } from "./runs.js";
 
 export function owedSentences({ Owed = [] }: RetryOut): string[] {
   return Owed.map(
@@ -28,7 +28,7 @@ export function effectSentences({
 
 function droppedSentence({ ID, Op, Kind, Name }: DroppedOut, will: string): string {
   const named = Name === undefined ? "" : ` ${Name}`;
-  const place = `that ${ID} has received at ${Op}`;
+  const place = Op === unreadOp ? `that ${ID} has not read` : `that ${ID} has received at ${Op}`;
   switch (Kind) {
     case "signal":
       return `The signal${named} ${place} ${will} be dropped.`;

@@ -115,7 +115,7 @@ export interface RunningData extends StoredInput, RunNotes {
 export interface Gaps {
   /** Entries from this position on may have followed from the failures that it has removed from the journal. */
   readonly at: number;
-  /** Whether a child goes on. If not, the code starts it again. So it does with one that is missing here, and ends with its caller. */
+  /** A child with `true` continues, and the code starts one with `false` again. It also starts an unlisted child again if that ends with its caller. */
   readonly children: { readonly [id: string]: boolean };
   /** The worker must look at the children that are missing in `children`, and must not simply start them again. */
   readonly checks?: ChildChecks;
@@ -130,6 +130,8 @@ export interface ChildChecks {
   readonly ending: readonly string[];
   /** Those of them whose IDs the code needs again. */
   readonly inTheWay: readonly string[];
+  /** Further dropped runs whose signals the run still has. The worker discards these signals, and those of `ending`. */
+  readonly senders?: readonly string[];
   /** The children were created before this time of the log. A later run with such an ID is none of them. */
   readonly beforeMs: number;
   readonly isForced?: true;
@@ -219,6 +221,8 @@ export interface RunNotes {
   readonly keep?: "result";
   /** The ID of the run that has started this one. */
   readonly parent?: string;
+  /** The start of this run, if that was in a loop, because the parent forgets it. `isNamed`: the code has given the ID. */
+  readonly inLoop?: { readonly op: string; readonly isNamed?: true };
   /** The steps that run, or begin after this checkpoint. New code must ask for them too. */
   readonly begun?: readonly Begun[];
   /** The IDs of the open selects, by the time at which the code reached them. */
@@ -386,6 +390,8 @@ export interface Received {
   readonly received?: readonly ResultOut[] | undefined;
   /** The number of the values, if they are too large to be kept. */
   readonly lostValues?: number | undefined;
+  /** The types of the children that these iterations have left without a result. A rewind searches for them by that. */
+  readonly childTypes?: readonly string[] | undefined;
 }
 
 /** What an entry has for the timeline. No replay depends on it. Times are unix ms, by the clock of the worker. */

@@ -373,6 +373,9 @@ export interface RetryOut {
   readonly Warnings?: readonly string[];
 }
 
+/** The `Op` of a dropped signal that the run has not read. */
+export const unreadOp = "unread";
+
 /** A value that a repair discards. The caller of a request gets the error `unanswered`, and a promise opens again. */
 export interface DroppedOut {
   /** The run that has received it. */

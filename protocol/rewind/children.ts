@@ -6,12 +6,13 @@
  */
 import { closedChannelOf, errorOf, readAs } from "../format.js";
 import { cancelSelect, resultChannel, resultOwner } from "../frozen/names.js";
-import { isMessage } from "../names.js";
+import { isMessage, typeOf } from "../names.js";
 import { caseOps, namesChannel, parseLabel } from "../operation.js";
 import { owedBy, planCompensation, retriedRun } from "../owed.js";
 import { startSelect, taskOf, type DoneData, type JournalEntry, type RunningData, type StoredData } from "../run.js";
+import type { Received } from "../run.js";
 import type { Seen } from "../summary.js";
-import { exchangeIn, hasOwnId, withFailedIterations } from "./values.js";
+import { exchangeIn, hasOwnId, receivedByLoops, withFailedIterations } from "./values.js";
 
 export interface Child {
   /** Without its namespace. */
@@ -40,6 +41,18 @@ export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Ch
   const finished = new Set(results.map((entry) => resultOwner(closedChannelOf(entry))));
   const starts = withFailedIterations(entries).filter(({ child }) => child !== undefined && !finished.has(child));
   return childrenIn(seed, starts);
+}
+
+/** The `childTypes` of a loop after an iteration with these entries. @param loops its frame, and those of the loops within it */
+export function childTypesIn(
+  seed: string,
+  entries: readonly JournalEntry[],
+  loops: readonly Received[],
+): Pick<Received, "childTypes"> {
+  const ended = receivedByLoops(withFailedIterations(entries)).map(([, loop]) => loop);
+  const noted = [...loops, ...ended].flatMap(({ childTypes = [] }) => childTypes);
+  const types = new Set([...noted, ...unfinishedIn(seed, entries).map(({ id }) => typeOf(id))]);
+  return types.size > 0 ? { childTypes: [...types] } : {};
 }
 
 /** Whether one of these entries has ended a wait for the result of this run, in whatever way. */
@@ -126,6 +139,11 @@ export const laterRun = refused("it is gone, and a later run has its ID. Delete 
 export function isInterrupted({ state, run }: Seen): boolean {
   const listens = state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   return !listens || run?.retried?.isOwed === true;
+}
+
+/** Whether another start with the ID of this run gets its result, so that its work does not happen again. */
+export function isFoundAgain(seen: Seen): boolean {
+  return seen.status === "completed" || (seen.done === undefined && !isInterrupted(seen));
 }
 
 /** A run that a worker up to 0.3 has ended shows that only in its journal. */

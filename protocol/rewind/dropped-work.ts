@@ -7,7 +7,7 @@ import { isInboxOf } from "../names.js";
 import { caseOps, stepNameIn } from "../operation.js";
 import type { AbortedStep, JournalEntry, LoopFrame, PastEntry, Received } from "../run.js";
 import type { Rewind } from "./rewind.js";
-import { exchangeIn } from "./values.js";
+import { exchangeIn, receivedByLoops, withFailedIterations } from "./values.js";
 
 /** The steps that the code has aborted after they had begun, and that it now asks for again. */
 export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
@@ -47,24 +47,47 @@ export function mayHideStep(plan: Rewind): boolean {
  * The running loops that may begin again. Only the worker finds out whether the code reaches a loop of another branch before the
  * point. So this has each loop that has nothing in the part that stays, and that did not begin before the point.
  */
-export function droppedLoops({ data, journal, removed: [first], loops, way }: Rewind): Map<string, LoopFrame> {
+export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
+  const { data, journal, removed, loops, way } = plan;
+  const [first] = removed;
   if (way !== "repeat") return new Map();
   const pointMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
   const stays = (loop: string, { t = Infinity }: LoopFrame) => {
     if (!(loop in loops)) return false;
     return !first || t < pointMs || [...journal, first].some(({ op }) => op.startsWith(`${loop}@`));
   };
-  return new Map(Object.entries({ ...data.loops, ...loops }).filter(([op, frame]) => !stays(op, frame)));
+  const frames = { ...reenteredLoops(plan), ...data.loops, ...loops };
+  return new Map(Object.entries(frames).filter(([op, frame]) => !stays(op, frame)));
 }
 
-/** The starts of children in the finished iterations of the loops that begin again, as far as the timeline has kept them. */
-export function startsOfIterations(plan: Rewind): JournalEntry[] {
-  const { data, removed, loops, way } = plan;
+/** The frames of the failed loops that the plan has replaced with their last iterations. */
+function reenteredLoops({ data, journal, removed, undoing }: Rewind): Record<string, LoopFrame> {
+  const whole = new Set(withFailedIterations([...journal, ...removed, ...undoing]).map(({ op }) => op));
+  const frames = withFailedIterations(data.journal).flatMap((entry) => {
+    const failed = readAs(entry, "loop")?.failedIteration;
+    return failed && !whole.has(entry.op) ? Object.entries({ [entry.op]: failed.frame, ...failed.loops }) : [];
+  });
+  return Object.fromEntries(frames);
+}
+
+/** The loops that certainly begin again, both running and ended ones, by their operations. */
+export function repeatedLoops(plan: Rewind): Map<string, Received> {
+  const { removed, undoing, loops, way } = plan;
   const point = removed[0]?.op ?? "";
-  const running = [...droppedLoops(plan).keys()].filter((op) => !(op in loops) || follows(op, point));
-  const ended = way === "repeat" ? removed.filter((entry) => readAs(entry, "loop")).map(({ op }) => op) : [];
-  const isInside = (op: string) => [...running, ...ended].some((loop) => op.startsWith(`${loop}@`));
-  return (data.past?.entries ?? []).filter(({ op, child }) => child !== undefined && isInside(op)) as JournalEntry[];
+  const running = [...droppedLoops(plan)].filter(([op]) => !(op in loops) || follows(op, point));
+  const ended = way === "repeat" ? receivedByLoops(withFailedIterations([...removed, ...undoing])) : [];
+  return new Map([...running, ...ended]);
+}
+
+export function isInside(op: string, loops: ReadonlyMap<string, unknown>): boolean {
+  return [...loops.keys()].some((loop) => op.startsWith(`${loop}@`));
+}
+
+/** The dropped starts of children. Of those in finished iterations, it has the ones that the timeline still shows. */
+export function droppedStarts(plan: Rewind): JournalEntry[] {
+  const loops = repeatedLoops(plan);
+  const past = (plan.data.past?.entries ?? []).filter(({ op }) => isInside(op, loops)) as JournalEntry[];
+  return withFailedIterations([...past, ...plan.removed, ...plan.undoing]).filter(({ child }) => child !== undefined);
 }
 
 /** Whether the branch of `point` asks for `op`, or for the operation around it, after `point`. */
@@ -75,11 +98,10 @@ function follows(op: string, point: string): boolean {
 
 /** Workers up to 0.4 have not noted what the finished iterations of a loop have received. The timeline has their last signals. */
 export function unnotedSignals({ seen, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
-  const unnoted = [...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined);
+  const unnoted = new Map([...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined));
   const isSignal = (entry: PastEntry) => {
     const exchange = readAs(entry, "wait") && exchangeIn(entry as JournalEntry);
     return exchange?.Op === caseOps.recv && isInboxOf(seen.ownId, String(exchange.Chan));
   };
-  const isInside = ({ op }: PastEntry) => unnoted.some(([loop]) => op.startsWith(`${loop}@`));
-  return data.past?.entries.filter((entry) => isInside(entry) && isSignal(entry)).length ?? 0;
+  return data.past?.entries.filter((entry) => isInside(entry.op, unnoted) && isSignal(entry)).length ?? 0;
 }

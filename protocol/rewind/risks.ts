@@ -5,6 +5,7 @@ import { errorOf, readAs } from "../format.js";
 import { cancelSelect } from "../frozen/names.js";
 import { caseOps, stepNameIn } from "../operation.js";
 import { owedBy } from "../owed.js";
+import { countText } from "../phrase.js";
 import { marks, type JournalEntry } from "../run.js";
 import { childrenIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
@@ -80,6 +81,15 @@ export function spentChildRisk({ seen }: Rewind, id: string): Risk {
     kind: "undone",
     why: `${seen.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
     advice: `Delete ${id} first.`,
+  };
+}
+
+/** @param id of a child that is deleted, so that it can start again. @param count of the signals that others have sent to it */
+export function deletedSignalsRisk(id: string, count: number): Risk {
+  return {
+    kind: "values",
+    why: `${id} would be deleted to start again, and would lose the ${countText(count, "signal")} that it has received.`,
+    advice: 'Give "dropSignals", and send the new child what it needs. The dry run then lists what is dropped.',
   };
 }
 

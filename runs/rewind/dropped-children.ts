@@ -7,14 +7,17 @@ import { isMessage } from "../../protocol/names.js";
 import { retriedRun } from "../../protocol/owed.js";
 import { childrenIn, isInterrupted, isLaterRun, isWithObject, owes } from "../../protocol/rewind/children.js";
 import { unfinishedIn, type Child } from "../../protocol/rewind/children.js";
-import { startsOfIterations } from "../../protocol/rewind/dropped-work.js";
+import { droppedStarts, repeatedLoops } from "../../protocol/rewind/dropped-work.js";
 import type { Rewind } from "../../protocol/rewind/rewind.js";
 import { spentChildren, spentChildRisk, type Risk } from "../../protocol/rewind/risks.js";
+import { receivedByLoops, withFailedIterations } from "../../protocol/rewind/values.js";
+import type { RunningData } from "../../protocol/run.js";
 import type { Seen } from "../../protocol/summary.js";
 import { inGroups } from "../repair.js";
 import type { Service } from "../service.js";
 import { checkReadable, hasEnded, seeRun, stateOf, unless } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
+import { childrenOfLoops, repeatedDebtors } from "./descendants.js";
 
 /** These IDs have no namespace. */
 export interface DroppedChildren {
@@ -42,8 +45,11 @@ export interface Repeating extends Pick<Seen, "space" | "state" | "ownId"> {
 /** @throws `bad_request` if one of them owes a compensation, or if a later run has its ID */
 export async function droppedChildren(service: Service, plan: Rewind): Promise<DroppedChildren> {
   const { seen, data, removed, undoing, request } = plan;
-  const unfinished = unfinishedIn(data.seed, [...startsOfIterations(plan), ...removed, ...undoing]);
-  const children = new Map(unfinished.map((child) => [child.id, child]));
+  const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...undoing]);
+  const ofLoops = await childrenOfLoops(service, seen, repeatedLoops(plan));
+  // Such a run may be below a completed child, at which the search from above stops.
+  const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
+  const children = new Map([...debtors, ...ofLoops, ...unfinished].map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
   const parent = { ...seen, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));
@@ -82,7 +88,7 @@ export async function lookAtDropped(
   // An object must not handle a message twice.
   if (isMessage(id) && isWithObject(seen, data)) return named;
   const below: DroppedChildren[] = [];
-  for (const child of data ? unfinishedIn(data.seed, data.journal) : [])
+  for (const child of data ? await unfinishedOf(service, seen, data) : [])
     below.push(await lookAtDropped(service, parent, child, known));
   const own = {
     cancelled: isOpen ? [id] : [],
@@ -91,6 +97,12 @@ export async function lookAtDropped(
     named: [],
   };
   return joined([...below, own]);
+}
+
+/** All children of a run that have given it no result. */
+async function unfinishedOf(service: Service, seen: Seen, data: RunningData): Promise<Child[]> {
+  const loops = new Map([...Object.entries(data.loops ?? {}), ...receivedByLoops(withFailedIterations(data.journal))]);
+  return [...unfinishedIn(data.seed, data.journal), ...(await childrenOfLoops(service, seen, loops))];
 }
 
 function owing(service: Service, parent: Repeating, { state: { ID }, done }: Seen): Error {

@@ -25,7 +25,7 @@ import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
 import { planRewind } from "./plan.js";
 import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
-import { valuesOf, type RunValues } from "./values.js";
+import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
 
 /** `requestId` is that of the write. */
@@ -61,6 +61,9 @@ interface Findings {
   readonly kept: readonly KeptChild[];
   readonly dropped: DroppedChildren;
   readonly values: RunValues;
+  /** The children that make way for new ones with their IDs. */
+  readonly deleted: readonly string[];
+  readonly signals: DeletedSignals;
 }
 
 async function findingsOf(service: Service, plan: Rewind, order: Order): Promise<Findings> {
@@ -71,10 +74,12 @@ async function findingsOf(service: Service, plan: Rewind, order: Order): Promise
     const why = `${plan.seen.state.ID} has more than ${closedMax} unfinished children since then.`;
     throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
   }
-  if (await service.has("atomicChanges")) return { kept, dropped, values };
+  const deleted = [...namedAgain(kept), ...dropped.inTheWay];
+  const findings = { kept, dropped, values, deleted, signals: await deletedSignals(service, plan, deleted) };
+  if (await service.has("atomicChanges")) return findings;
   // Cluster versions 1 and 2 cannot cancel a child in the write of its parent, so it continues beside the new one.
   const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
-  return { kept, dropped: { ...dropped, cancelled: [], ending }, values };
+  return { ...findings, dropped: { ...dropped, cancelled: [], ending } };
 }
 
 // -------------------------------------------------------------------------------------------------------------- checks
@@ -82,15 +87,17 @@ async function findingsOf(service: Service, plan: Rewind, order: Order): Promise
 /** Adds the run and the children that continue with it to the report. @throws the refusal */
 async function check(service: Service, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
-  const { kept, dropped, values } = findings;
-  checkRisks(service, [...risksOf(plan, values.lost), ...(await risksOfSpent(service, plan))], order, report);
+  const { kept, dropped, values, deleted, signals } = findings;
+  const risks = [...risksOf(plan, values.lost), ...(await risksOfSpent(service, plan)), ...signals.risks];
+  checkRisks(service, risks, order, report);
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
   for (const child of kept.filter(({ fate, wanted }) => fate.is !== "stays" && wanted !== "possible")) {
     const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
     resumed.set(plan.seen.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
   }
-  addRun(report, plan, { resumed, dropped, deleted: [...namedAgain(kept), ...dropped.inTheWay], values });
+  const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
+  addRun(report, plan, { resumed, dropped, deleted, values: allValues });
   addReport(report, below);
   return findings;
 }
@@ -220,7 +227,11 @@ function isForWorker({ fate, wanted, isNamed, isTask }: KeptChild): boolean {
   return fate.is !== "again" || (isNamed && !isTask);
 }
 
-function gapsOf(plan: Rewind, { kept, dropped }: Findings, order: Order): Pick<Gaps, "children" | "checks"> {
+function gapsOf(
+  plan: Rewind,
+  { kept, dropped, values, signals }: Findings,
+  order: Order,
+): Pick<Gaps, "children" | "checks"> {
   const { data } = plan;
   // An earlier rewind that no worker has completed has left its decisions.
   const children: Record<string, boolean> = { ...data.gaps?.children };
@@ -230,10 +241,12 @@ function gapsOf(plan: Rewind, { kept, dropped }: Findings, order: Order): Pick<G
   const earlier = data.gaps?.checks;
   const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
   const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
-  if (ending.length === 0 && !kept.some(isForWorker)) return { children };
+  const unread = [...(earlier?.senders ?? []), ...values.senders];
+  if (ending.length + unread.length === 0 && !kept.some(isForWorker)) return { children };
+  const senders = [...new Set([...unread, ...signals.senders])];
   return {
     children,
-    checks: { ending, inTheWay, beforeMs: childrenBeforeMs(plan), ...(order.isForced && { isForced: true }) },
+    checks: { ending, inTheWay, senders, beforeMs: childrenBeforeMs(plan), ...(order.isForced && { isForced: true }) },
   };
 }
 

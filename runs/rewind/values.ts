@@ -8,13 +8,16 @@ import { answerChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from 
 import { caseOps, parseLabel } from "../../protocol/operation.js";
 import { droppedLoops, unnotedSignals } from "../../protocol/rewind/dropped-work.js";
 import type { Rewind } from "../../protocol/rewind/rewind.js";
+import { deletedSignalsRisk, type Risk } from "../../protocol/rewind/risks.js";
 import { exchangeIn, inOrder, receivedByLoops, valuesIn, withFailedIterations } from "../../protocol/rewind/values.js";
 import type { JournalEntry, PastEntry } from "../../protocol/run.js";
-import type { DroppedOut } from "../../protocol/runs.js";
+import { unreadOp, type DroppedOut } from "../../protocol/runs.js";
 import { originals } from "../outline.js";
 import { inGroups, listedMax } from "../repair.js";
 import type { Service } from "../service.js";
 import { decode, getChannel } from "../states.js";
+import { Descendants, mayRepeatRuns } from "./descendants.js";
+import { droppedSignal, senderOf, signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
 
 export interface RunValues {
   /** For the data of the run: the values that return, and those that were on their way to it. */
@@ -24,6 +27,8 @@ export interface RunValues {
   /** How many values should return, and cannot. */
   readonly lost: number;
   readonly dropped: readonly DroppedOut[];
+  /** The dropped runs whose signals only the worker can discard, because they are in an inbox or in a running loop. */
+  readonly senders: readonly string[];
   /** The channels for the answers to the requests that the run never takes again. These names have their namespace. */
   readonly unanswered: readonly string[];
   /** The promises that open again. */
@@ -45,14 +50,28 @@ export async function valuesOf(service: Service, plan: Rewind): Promise<RunValue
   const returned = request.dropsSignals ? [] : valuesIn(run, entries, cut).returned;
   const unread = await unreadValues(service, plan);
   const unnoted = unnotedSignals(plan, new Map([...running, ...receivedByLoops(entries)]));
-  const discarded = request.dropsSignals ? inOrder([...all.returned, ...all.dropped]) : all.dropped;
+  const waiting = mayRepeatRuns(plan) ? await unreadSignals(service, seen) : [];
+  const senders = [...all.returned, ...unread.values].map(({ Data }) => senderOf(Data));
+  const repeated = await repeatedAmong(service, plan, [...senders, ...waiting.map(({ sender }) => sender)]);
+  const isStale = ({ Data }: ResultOut) => repeated.has(senderOf(Data));
+  const stale = waiting.filter(({ sender }) => repeated.has(sender));
+  checkRoom(service, plan, upToLastOf(waiting, repeated), repeated);
+  const discarded = inOrder([
+    ...all.dropped,
+    ...all.returned.filter((one) => request.dropsSignals === true || isStale(one)),
+    ...unread.values.filter(isStale).map((one) => ({ ...one, Select: unreadOp })),
+  ]);
+  const ofWorker = Object.values(loops).flatMap(({ received = [] }) => received.filter(isStale));
+  const left = [...stale.map(({ sender }) => sender), ...ofWorker.map(({ Data }) => senderOf(Data))];
   const promises = await promisesOf(service, plan);
   return {
-    received: inOrder([...returned, ...unread.values]),
-    returning: request.dropsSignals ? 0 : all.returned.length,
+    received: inOrder([...returned, ...unread.values].filter((one) => !isStale(one))),
+    returning: request.dropsSignals ? 0 : all.returned.filter((one) => !isStale(one)).length,
+    senders: left.filter((sender) => sender !== undefined),
     lost: request.dropsSignals ? 0 : all.lost + unnoted + unread.lost,
     dropped: [
       ...discarded.slice(0, listedMax + 1).map((one) => droppedOut(plan, one, data.names)),
+      ...stale.slice(0, listedMax + 1).map((one) => droppedSignal(seen, one)),
       ...promises.settled,
     ],
     unanswered: discarded.flatMap(({ Data }) => {
@@ -61,6 +80,66 @@ export async function valuesOf(service: Service, plan: Rewind): Promise<RunValue
     }),
     promises: promises.all.map((chan) => seen.space + chan),
   };
+}
+
+/** Those of the senders that the code starts again, so that they send their signals again. */
+async function repeatedAmong(
+  service: Service,
+  plan: Rewind,
+  senders: readonly (string | undefined)[],
+): Promise<ReadonlySet<string | undefined>> {
+  const repeated = new Set<string>();
+  if (!mayRepeatRuns(plan)) return repeated;
+  const descendants = new Descendants(service, plan);
+  for (const id of new Set(senders))
+    if (id !== undefined && (await descendants.isRepeated(id)) === "yes") repeated.add(id);
+  return repeated;
+}
+
+/** The worker takes these signals from the inboxes, and keeps those of other senders in the data of the run. @throws `too_large` */
+function checkRoom(
+  service: Service,
+  { seen }: Rewind,
+  taken: readonly Signal[],
+  repeated: ReadonlySet<string | undefined>,
+): void {
+  const kept = taken.filter(({ sender }) => !repeated.has(sender));
+  if (kept.reduce((sum, { length }) => sum + length, 0) <= returnedLengthMax) return;
+  const why = `${seen.state.ID} has unread signals of children that would start again, and the signals before them are too large to move.`;
+  throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
+}
+
+/** The signals that go with the children which the rewind deletes. */
+export interface DeletedSignals {
+  /** Nobody sends these again. */
+  readonly dropped: readonly DroppedOut[];
+  readonly risks: readonly Risk[];
+  /** The runs that send theirs again. */
+  readonly senders: readonly string[];
+}
+
+/** @param deleted the children, without their namespace */
+export async function deletedSignals(
+  service: Service,
+  plan: Rewind,
+  deleted: readonly string[],
+): Promise<DeletedSignals> {
+  const { space, ownId } = plan.seen;
+  const read = await inGroups(service, deleted, (own, id) => signalsTo(own, space + id));
+  const children = read.filter((child) => child !== undefined);
+  const senders = children.flatMap(({ signals }) => signals.map(({ sender }) => sender));
+  const repeated = await repeatedAmong(service, plan, senders);
+  const kept = new Set(plan.journal.map(({ child }) => child));
+  const dropped: DroppedOut[] = [];
+  const risks: Risk[] = [];
+  for (const { seen, signals, lost } of children) {
+    // The run sends its own signals again only if it repeats the start of the child.
+    const gone = signals.filter(({ sender }) => (sender === ownId ? kept.has(seen.ownId) : !repeated.has(sender)));
+    dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(seen, one)));
+    const count = gone.length + lost;
+    if (count > 0 && !plan.request.dropsSignals) risks.push(deletedSignalsRisk(seen.state.ID, count));
+  }
+  return { dropped, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
 }
 
 function droppedOut({ seen }: Rewind, { Select: Op, Chan, Data }: ResultOut, names?: readonly string[]): DroppedOut {
@@ -127,7 +206,7 @@ async function unreadValues(service: Service, plan: Rewind): Promise<{ values: R
   return { values, lost: fresh.length - whole.length + Number(done?.mayLackValues ?? false) };
 }
 
-/** Each promise that a dropped wait has named opens again, also if its value came too late for that wait. */
+/** A promise opens again if the dropped part has waited for it, even if its value came too late for that wait. */
 async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
   const { seen, data, journal, removed, open, awaited, way } = plan;
   const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(seen.ownId, chan);

@@ -66,7 +66,7 @@ export function wantedChildren(run: Run): Child[] {
 
 /**
  * @param run a probe that fits its journal
- * @param decided whether each of the {@link wantedChildren} goes on
+ * @param decided tells for each of the {@link wantedChildren} whether it continues
  * @returns the data without `gaps`
  */
 export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData {

@@ -3,6 +3,7 @@
  */
 import { readAs } from "../../protocol/format.js";
 import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
+import { childTypesIn } from "../../protocol/rewind/children.js";
 import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
 import { epochIn, epochOf } from "./epochs.js";
@@ -38,7 +39,7 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
   const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
-  const { t, spared, received, lostValues }: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
+  const { t, spared, received, lostValues, childTypes }: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
   run.loops.set(op, {
     n,
     carry,
@@ -47,6 +48,7 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
     ...epochOf(run, scope),
     ...(received && { received }),
     ...(lostValues !== undefined && { lostValues }),
+    ...(childTypes && { childTypes }),
     ...(spared && { spared }),
     ...(t !== undefined && { t }),
     ...(thread.cancellation.reason && { cancelled }),
@@ -66,9 +68,9 @@ export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: 
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
   const frame = run.loops.get(loop);
-  const { dropped, spared, values } = dropIteration(run, iteration, { next, earlier: frame?.spared });
+  const { dropped, spared, values, children } = dropIteration(run, iteration, { next, frame });
   const received = frame && values && { received: undefined, ...withValues(frame, values) };
-  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }, received));
+  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }, received, children));
   forgetAborted(run, iteration);
   forgetOlderWays(run, loop);
   notePast(run, dropped);
@@ -88,29 +90,28 @@ interface Remains {
   readonly spared: LoopFrame["spared"];
   /** What the iteration has received. Undefined for an object, which is never rewound. */
   readonly values: Values | undefined;
+  /** The `childTypes` of the loop after this iteration. An object notes none. */
+  readonly children: Pick<LoopFrame, "childTypes">;
 }
 
 function dropIteration(
   run: Run,
   iteration: Scope,
-  { next, earlier = [] }: { readonly next: unknown; readonly earlier: LoopFrame["spared"] },
+  { next, frame }: { readonly next: unknown; readonly frame: LoopFrame | undefined },
 ): Remains {
   const inside = `${iteration.path}.`;
   // No replay reaches this iteration again.
   releaseEffects(run, (op) => op.startsWith(inside));
   endScope(run, iteration);
-  const spared = disownUnknown(run, new Set([...earlier, ...madeIn(run, inside)]), next);
-  const inner = [...run.loops].flatMap(([op, frame]) => (op.startsWith(inside) ? frame : []));
+  const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
+  const inner = [...run.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
   for (const map of [run.used, run.stopped, run.loops, run.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   const dropped = run.journal.drop(iteration.path);
-  return {
-    dropped,
-    spared,
-    values: isBuiltIn(run.origin.process)
-      ? undefined
-      : valuesIn({ id: run.origin.id, seed: run.data.seed }, dropped, inner),
-  };
+  if (isBuiltIn(run.origin.process)) return { dropped, spared, values: undefined, children: {} };
+  const { seed } = run.data;
+  const values = valuesIn({ id: run.origin.id, seed }, dropped, inner);
+  return { dropped, spared, values, children: childTypesIn(seed, dropped, [frame ?? {}, ...inner]) };
 }
 
 /** IDs of the children and promises of the operations with this prefix, and those that their loops have spared. */
@@ -149,11 +150,10 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   const frame = run.loops.get(op);
   const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
-  const earlier = frame?.spared;
   // A retry of a failed loop begins with the same carry.
-  const { dropped, spared, values } = dropIteration(run, iteration, {
-    next: "value" in end ? end.value : earlier,
-    earlier,
+  const { dropped, spared, values, children } = dropIteration(run, iteration, {
+    next: "value" in end ? end.value : frame?.spared,
+    frame,
   });
   if (!last || last.last.journal.length === 0) {
     notePast(run, dropped);
@@ -167,6 +167,7 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   run.journal.push({
     ...entry,
     ...(!last && values && withValues(frame ?? {}, values)),
+    ...(!last && children),
     ...(spared && iteration.parent?.inLoop && { spared }),
     ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }),
   });
@@ -187,8 +188,9 @@ function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readon
   const { returned, lost } = valuesIn({ id: run.origin.id, seed: run.data.seed }, journal, Object.values(loops));
   const received = withValues(frame, { returned: [], dropped: [], lost: lost + returned.length });
   const hadEffects = journal.some((entry) => readAs(entry, "effect", "loop") ?? exchangeIn(entry));
+  const children = childTypesIn(run.data.seed, journal, [frame, ...Object.values(loops)]);
   return {
-    frame: { ...frame, received: undefined, ...received },
+    frame: { ...frame, received: undefined, ...received, ...children },
     journal: [],
     ...(hadEffects && { hadEffects }),
     ...causes,

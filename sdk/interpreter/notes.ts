@@ -158,7 +158,7 @@ export function forgetClosed({ since, open }: Run): void {
 
 /** The members of `Data` for the timeline. */
 export function runNotes(run: Run): RunNotes {
-  const { parent } = run.data;
+  const { parent, inLoop } = run.data;
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {
     if (begun.length === begunMax) break;
@@ -178,6 +178,7 @@ export function runNotes(run: Run): RunNotes {
     maps,
     keep: isOff(run) ? ("result" as const) : undefined,
     parent,
+    inLoop,
     names: run.names,
     begun: begun.length > 0 ? begun : undefined,
     waits: count > 0 ? waits : undefined,

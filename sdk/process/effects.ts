@@ -74,6 +74,7 @@ function begin<Input, Output>(
       ...(callers.length > 0 && { callers }),
       // An object outlives the message that has made it.
       ...(!("eager" in process) && { parent: settings.id }),
+      ...(scope.inLoop && { inLoop: { op, ...(key !== undefined && { isNamed: true as const }) } }),
     });
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };

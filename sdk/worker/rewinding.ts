@@ -3,17 +3,20 @@
  */
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
 import { withOlderWays, type Run } from "../interpreter/for-worker.js";
-import type { SelectOut, StateOut } from "../../protocol/answers.js";
+import type { ResultOut, SelectOut, StateOut } from "../../protocol/answers.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
 import { isEndChannel } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import { isOwedMark } from "../../protocol/owed.js";
-import { callerEndedReason, startSelect, type Gaps, type RunningData, type StoredData } from "../../protocol/run.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import { callerEndedReason, letterOf, startSelect } from "../../protocol/run.js";
+import type { Gaps, RunningData, StoredData } from "../../protocol/run.js";
 import { interruption, startNow } from "../../protocol/start.js";
 import { continueChildrenOf, type ChildrenOutcome } from "../client/repairs.js";
 import { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
 import type { Patch } from "../session/types.js";
+import { readResults } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
 import type { Holder } from "./holder.js";
@@ -32,9 +35,12 @@ export async function completeRewind(
 ): Promise<Patch> {
   // An interruption has come while the run waits for the end of a child. It must not overtake that.
   if (state.Selects.some(({ ID, Result }) => ID === startSelect && Result === undefined)) return {};
-  const settings = await settingsFor(state, stored, holder, runtime);
+  const Selects = state.Selects.filter(({ ID }) => !ID.startsWith(inboxSelectPrefix));
+  const settings = await settingsFor({ ...state, Selects }, stored, holder, runtime);
   const probed = await probe(settings);
-  const write = (data: RunningData) => rewritten(data, settings.data.journal, runtime.codingFor(holder));
+  const coding = runtime.codingFor(holder);
+  const taken = await readResults(coding, state.Results.filter(isTakenSignal));
+  const write = (data: RunningData) => rewritten(withSignals(data, taken, stored), settings.data.journal, coding);
   const outcome = await childrenOf(state, probed, holder, runtime);
   if ("children" in outcome)
     return { ...(await write(withoutGaps(probed, outcome.children))), ...resumed(state, stored) };
@@ -44,7 +50,32 @@ export async function completeRewind(
   const closed = withoutGaps(probed, allGoOn(probed));
   const gaps = { children: {}, ...stored.gaps, at: closed.journal.length };
   const Cases = "waitsFor" in outcome ? [{ Op: caseOps.recv, Chan: resultChannel(outcome.waitsFor) }] : startNow.Cases;
-  return { ...(await write({ ...closed, gaps })), Add: [{ ID: startSelect, Cases }] };
+  const takes = "inboxes" in outcome ? inboxSelects(state, outcome.inboxes) : [];
+  return { ...(await write({ ...closed, gaps })), Add: [...takes, { ID: startSelect, Cases }] };
+}
+
+const inboxSelectPrefix = "inbox.";
+/** The signals that one put-back takes from the inboxes. */
+const takenMax = 200;
+
+/** Selects move the signals into the state, so that none is lost if the worker dies. The default case keeps them from waiting. */
+function inboxSelects({ Version }: StateOut, inboxes: readonly string[]): SelectBody[] {
+  return inboxes.slice(0, takenMax).map((Chan, at) => ({
+    ID: `${inboxSelectPrefix}${Version}.${at}`,
+    Cases: [{ Op: caseOps.recv, Chan }, { Op: caseOps.default }],
+  }));
+}
+
+function isTakenSignal({ Select, Op, Ok }: ResultOut): boolean {
+  return Select.startsWith(inboxSelectPrefix) && Op === caseOps.recv && Ok;
+}
+
+/** Adds the taken signals to those that the code has still to get, and discards all that dropped runs have sent. */
+function withSignals(data: RunningData, taken: readonly ResultOut[], { gaps }: StoredData): RunningData {
+  const { ending = [], senders = [] } = gaps?.checks ?? {};
+  const dropped = new Set([...ending, ...senders]);
+  const all = [...(data.received ?? []), ...taken];
+  return { ...data, received: all.filter(({ Data }) => !dropped.has(letterOf(Data).from ?? "")) };
 }
 
 /** An interruption that has come meanwhile fires again. While the run has waited for a child, it has lost that select. */
@@ -75,12 +106,12 @@ async function childrenOf(
   // A run that is interrupted would only cancel its children again.
   const isInterrupted = !state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   const wanted = isInterrupted ? [] : wantedChildren(probed);
-  if (wanted.length + checks.ending.length === 0) return { children: allGoOn(probed) };
+  if (wanted.length + checks.ending.length + (checks.senders?.length ?? 0) === 0) return { children: allGoOn(probed) };
   if (client === undefined)
     return {
       refusal: new SlctError(
         "forbidden",
-        "Its children have been cancelled, and `serve` needs endpoints to read them.",
+        "Its children have been cancelled or dropped, and `serve` needs endpoints to read them.",
         { status: 400 },
       ),
     };

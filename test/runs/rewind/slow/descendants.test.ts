@@ -1,0 +1,223 @@
+/** What a rewind does with the runs that its journal does not show, and with the signals from and to its children. */
+import { describe, expect, test } from "vitest";
+import { encrypted, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const childOf = (name: string, code: Code) => workflow(name, { version: 1 }, code);
+const afterPlan = (code: Code): Code => {
+  return (p) => effect(p, "plan").then(() => code(p));
+};
+
+/** A loop whose first iteration does `first`, and has left the timeline when its last one does `last`. */
+function longLoop(first: (p: ProcessContext) => unknown, last: Code = (p) => p.sleep("1s")): Code {
+  return (p) =>
+    p.loop<number, unknown>(0, async (n, p) => {
+      if (n === 0) await first(p);
+      for (let at = 0; at < 11; at++) await p.step("count", () => at);
+      return n < 2 ? n + 1 : p.done(await last(p));
+    });
+}
+
+describe("a child that owes a compensation", () => {
+  const debtor = childOf("debtor", async (p) => {
+    await effect(p, "charge");
+    p.defer(() => fragile(p, "refund"));
+    await fragile(p);
+  });
+  const tolerant: Code = (p) => p.call(debtor, null).then(null, () => null);
+  const middle = childOf("middle", tolerant);
+  const workflows = [debtor, middle];
+
+  test.for<[string, Code]>([
+    ["in an old iteration", longLoop(tolerant)],
+    ["below a completed child", (p) => p.call(middle, null)],
+    ["below a completed child of an old iteration", longLoop((p) => p.call(middle, null))],
+  ])("refuses each repair until it is retried: %s", async ([, code]) => {
+    await begin(
+      afterPlan(async (p) => {
+        await code(p);
+        p.defer(() => effect(p, "undo"));
+        await fragile(p);
+      }),
+      { workflows },
+    );
+    const [{ ID = "" } = {}] = (await client.listRuns({ status: "owed" })).Runs;
+    const calls = [
+      () => client.reset(id, "plan"),
+      () => client.retry(id, { from: "plan" }),
+      () => client.retry(id),
+      () => client.fork(id),
+    ];
+    for (const call of calls) await expect(call()).rejects.toThrow(`Retry ${ID} first`);
+    await repair(() => client.retry(ID));
+    await repair(() => client.retry(id));
+    expect(did).toEqual(["plan", "charge", "undo", "refund", "plan", "charge", "ship", "ship"]);
+  });
+
+  test("refuses no repair that does not repeat it", async () => {
+    const named: Code = (p) => p.call(middle, null, { id: "1" });
+    await begin((p) => longLoop(tolerant)(p).then(() => afterPlan(longLoop(named))(p)), { workflows });
+    await repair(() => client.reset(id, "plan"));
+    expect(did).toEqual(["charge", "plan", "charge", "plan"]);
+  });
+});
+
+describe("an open child of an old iteration", () => {
+  const booking = childOf("booking", async (p) => {
+    await effect(p, "reserve");
+    p.defer(() => p.sleep("20m").then(() => effect(p, "release")));
+    await p.sleep("1h");
+  });
+  const book = (p: ProcessContext) => void p.spawn(booking, null);
+  const agent = childOf(
+    "agent",
+    longLoop(book, (p) => p.sleep("1h")),
+  );
+
+  test.for<[string, Code]>([
+    ["of a running loop", longLoop(book, (p) => p.sleep("1h"))],
+    ["of a completed loop", longLoop(book)],
+    ["of a failed loop", longLoop(book, (p) => fragile(p, "plan"))],
+    ["of a loop in a loop", longLoop(longLoop(book))],
+    ["of a loop of a child", (p) => p.call(agent, null)],
+  ])("compensates before its successor begins: %s", async ([, code]) => {
+    await begin(code, { workflows: [booking, agent] });
+    await repair(() => client.reset(id, "start"));
+    expect(did.slice(0, 3)).toEqual(["reserve", "release", "reserve"]);
+  });
+
+  test("continues if its loop stays, or if it has its ID from the code", async () => {
+    const named = (p: ProcessContext) => void p.spawn(booking, null, { id: "1" });
+    await begin((p) => longLoop(book)(p).then(() => afterPlan(longLoop(named))(p)), { workflows: [booking] });
+    const { Cancelled } = await repair(() => client.reset(id, "plan"));
+    expect([Cancelled, did.toSorted()]).toEqual([[], ["plan", "plan", "reserve", "reserve"]]);
+  });
+});
+
+const note = (p: ProcessContext) => p.inbox<string>("note");
+
+/** Reads the signals of the next hour. */
+async function notes(p: ProcessContext, all: string[] = []): Promise<string[]> {
+  const got = await p.select({ note: note(p), none: p.after("1h") });
+  return got.tag === "note" ? notes(p, [...all, got.value]) : all;
+}
+
+describe("a signal of a dropped child", () => {
+  const tell: Code = (p) =>
+    p.step("word", () => (outside.isDown ? "old" : "new")).then((word) => p.tell(id, "note", word));
+  const teller = childOf("teller", tell);
+  const middle = childOf("middle", (p) => p.call(teller, null));
+  const failing = childOf("failing", (p) => tell(p).then(() => fragile(p)));
+  const late = childOf("late", async (p) => {
+    p.defer(() => p.tell(id, "note", "undone"));
+    await p.sleep("20m");
+    await tell(p);
+  });
+  const workflows = [teller, middle, failing, late];
+  const starts: [string, Code][] = [
+    ["a child", (p) => p.call(teller, null)],
+    ["a grandchild", (p) => p.call(middle, null)],
+    ["a child of an old iteration", longLoop((p) => p.call(teller, null))],
+    ["a failed child with an ID from the code", (p) => p.call(failing, null, { id: "1" }).then(null, () => null)],
+  ];
+
+  test.for(starts)("does not return if the run has read it: %s", async ([, start]) => {
+    await begin((p) => start(p).then(() => notes(p)), { workflows });
+    const { Dropped } = await repair(() => client.reset(id, "start"));
+    expect([Dropped, await outputOf()]).toMatchObject([[{ ID: id, Kind: "signal", Name: "note" }], ["new"]]);
+  });
+
+  test.for(starts)("leaves the inbox, and other signals stay in their order: %s", async ([, start]) => {
+    const code: Code = async (p) => {
+      await p.sleep("15m");
+      await start(p);
+      await p.sleep("30m");
+      return notes(p);
+    };
+    await begin(code, { workflows, codec: encrypted(new Uint8Array(16)) });
+    await client.tell(id, "note", "before");
+    await cluster.advance("10m");
+    await client.tell(id, "note", "after");
+    const { Dropped } = await repair(() => client.reset(id, "start"));
+    expect([Dropped, await outputOf()]).toMatchObject([[{ Op: "unread", Name: "note" }], ["before", "after", "new"]]);
+  });
+
+  test("does not return from a later iteration", async () => {
+    const code: Code = (p) =>
+      p.loop<string[], string[]>([], async (all, p) => {
+        if (all.length === 0) return p.call(teller, null).then(() => ["started"]);
+        return all.length === 1 ? [...all, await note(p)] : p.done(await notes(p, all));
+      });
+    await begin(afterPlan(code), { workflows });
+    await repair(() => client.reset(id, "plan"));
+    expect(await outputOf()).toEqual(["started", "new"]);
+  });
+
+  test("is dropped too if the child sends it after the repair", async () => {
+    await begin((p) => p.call(late, null).then(() => notes(p)), { workflows });
+    await repair(() => client.reset(id, "start"));
+    expect(await outputOf()).toEqual(["new"]);
+  });
+
+  test("returns if its sender has its ID from the code, and does not run again", async () => {
+    const naming = childOf("naming", (p) => p.call(teller, null, { id: "1" }));
+    await begin((p) => p.call(naming, null).then(() => notes(p)), { workflows: [teller, naming] });
+    await repair(() => client.reset(id, "start"));
+    expect(await outputOf()).toEqual(["old"]);
+  });
+});
+
+test("a reset to the start returns the signals of a failed loop", async () => {
+  await begin((p) =>
+    p.loop<string, string>("", async (got, p) => (got ? fragile(p).then(() => p.done(got)) : note(p))),
+  );
+  await client.tell(id, "note", "once");
+  await cluster.advance("1m");
+  await repair(() => client.reset(id, "start"));
+  expect(await outputOf()).toBe("once");
+});
+
+describe("a child that a repair deletes", () => {
+  const child = childOf("child", async (p) => {
+    p.defer(() => p.sleep("20m"));
+    const first = await note(p);
+    await p.sleep("1h");
+    await fragile(p);
+    return first;
+  });
+  const caller: Code = async (p) => {
+    const { id, result } = p.spawn(child, null, { id: "1" });
+    await p.tell(id, "own", "the code sends this again");
+    return result;
+  };
+
+  test("keeps its signals, read or unread, until the repair has dropSignals", async () => {
+    await begin(caller, { workflows: [child] });
+    for (const value of ["read", "unread"]) await client.tell("child/1", "note", value);
+    await cluster.advance("2h");
+    await expect(client.reset(id, "start")).rejects.toThrow(/child\/1.* 2 signals.*"dropSignals"/);
+    const { Dropped } = await repair(() => client.reset(id, "start", { dropSignals: true }));
+    const signal = { ID: "child/1", Kind: "signal", Name: "note" };
+    expect(Dropped).toMatchObject([signal, { ...signal, Op: "unread" }]);
+    await repair(() => client.tell("child/1", "note", "again"));
+    expect(await outputOf()).toBe("again");
+  });
+
+  test("pauses the run if it gets a signal while it compensates", async () => {
+    await begin(caller, { workflows: [child] });
+    await client.cancel("child/1");
+    await client.reset(id, "start");
+    await repair(() => client.tell("child/1", "note", "late"));
+    expect(await outputOf()).toMatchObject({
+      Status: "paused",
+      why: expect.stringContaining("Delete child/1") as string,
+    });
+    await client.deleteState("child/1", { force: true });
+    await repair(() => client.resumeRun(id));
+    await repair(() => client.tell("child/1", "note", "again"));
+    expect(await outputOf()).toBe("again");
+  });
+});
