@@ -25,6 +25,8 @@ export interface Settings extends Origin {
   readonly onBroken?: (error: SlctError) => void;
   /** For steps of the SDK. A program without endpoints cannot ask. */
   readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
+  /** For schedules, and absent in the same programs: the open runs with this prefix that somebody has repaired. */
+  readonly repairedRuns?: ((prefix: string) => Promise<string[]>) | undefined;
   /** Called within each `p.since`, with its result. */
   readonly onSince?: (version: string, isNew: boolean) => void;
   /** Keeps every operation that the code asks for, with its line. */

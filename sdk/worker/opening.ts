@@ -16,6 +16,7 @@ import type { Holder } from "./holder.js";
 import { readJournal } from "./journals.js";
 import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";
+import { repairedRuns } from "./repaired-runs.js";
 import type { Runtime } from "./runtime.js";
 import { isServed } from "../../protocol/serves.js";
 
@@ -86,6 +87,7 @@ export async function settingsFor(
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     hasOneCommit: client === undefined,
     hasState: client?.hasState.bind(client),
+    repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
     firstSteps: runtime.experience.firstStepsOf(found.process),
     ...originOf(state, found),
     ...runtime.surroundings,

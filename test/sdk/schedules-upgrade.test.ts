@@ -80,6 +80,6 @@ test("a schedule in version 2 stores this between two messages", async () => {
   await cluster.advance("5m");
   const { version, loops = {} } = await dataOf("slct.schedule/s");
   expect(JSON.stringify([version, ...Object.values(loops).map(({ carry }) => carry)])).toMatchInlineSnapshot(
-    `"["2",{"plan":{"process":{"name":"job","version":"1"},"input":"5m","times":{"every":"2m","overlap":"queue"},"labels":{"team":"a"}},"runs":[{"id":"job/s-2030-01-01T00:02:00.000Z"},{"id":"job/s-2030-01-01T00:04:00.000Z","holder":"slct.schedule.queued/s-2030-01-01T00:04:00.000Z"}],"next":{"message":"slct.schedule.message/2a49c4f46828d335a306b0518d4cc1b6","at":1893456360000}}]"`,
+    `"["2",{"plan":{"process":{"name":"job","version":"1"},"input":"5m","times":{"every":"2m","overlap":"queue"},"labels":{"team":"a"}},"runs":[{"id":"job/s-~forgotten","prefix":"job/s-"},{"id":"job/s-2030-01-01T00:02:00.000Z"},{"id":"job/s-2030-01-01T00:04:00.000Z","holder":"slct.schedule.queued/s-2030-01-01T00:04:00.000Z"}],"next":{"message":"slct.schedule.message/ca542e09aa34ee23b08d48a6483c38d6","at":1893456360000}}]"`,
   );
 });

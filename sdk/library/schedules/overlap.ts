@@ -10,6 +10,8 @@ export interface Run {
   readonly id: string;
   /** ID of the process that holds it back until the earlier runs have ended. */
   readonly holder?: string;
+  /** It is no run, but stands for the forgotten runs whose IDs begin with this: see `forgottenRuns` in runs.ts. */
+  readonly prefix?: string;
 }
 
 /** `held`: its holder has not started it. `failed` and `over`: a repair can open it again. `gone`: it will never be open. */

@@ -3,7 +3,9 @@
  */
 import { resultChannel } from "../../../protocol/frozen/names.js";
 import { queuedName } from "../../../protocol/internal.js";
+import { isTimeOfKey } from "../../../protocol/schedule-keys.js";
 import { otherwise, recv, type Json } from "../../client.js";
+import { unless } from "../../values/errors.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { ProcessContext } from "../../process/context.js";
@@ -65,8 +67,38 @@ export const releasedHolder = process(
   },
 );
 
-export function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promise<Seen[]> {
-  return Promise.all(runs.map(async (run) => ({ ...run, standing: await p.go((p) => standingOf(p, run)) })));
+/**
+ * The entry with which a schedule finds the runs that it has forgotten, and that a repair has opened again. It has the form of a
+ * run, so that an older worker asks for the same operations, and can take over in the middle of a message. That worker finds no
+ * such run, and drops the entry.
+ * @param prefix of the IDs of the runs, up to their time
+ * @returns nothing if this worker cannot list runs
+ */
+export function forgottenRuns(p: ProcessContext, prefix: string): Run[] {
+  return (p as OwnContext).instance.settings.repairedRuns ? [{ id: `${prefix}~forgotten`, prefix }] : [];
+}
+
+export async function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promise<Seen[]> {
+  const known = new Set(runs.map(({ id }) => id));
+  async function look(p: ProcessContext, run: Run): Promise<Seen[]> {
+    if (run.prefix === undefined) return [{ ...run, standing: await standingOf(p, run) }];
+    const repaired = await lookForRepaired(p, run.id, run.prefix);
+    return repaired.filter((id) => !known.has(id)).map((id) => ({ id, standing: "open" }));
+  }
+  return (await Promise.all(runs.map((run) => p.go((p) => look(p, run))))).flat();
+}
+
+/** It has the two operations of {@link lookAt}. An older worker reads and writes a boolean as the result of the step. */
+async function lookForRepaired(p: ProcessContext, id: string, prefix: string): Promise<readonly string[]> {
+  if (await endOf(p, id)) return [];
+  const { repairedRuns } = (p as OwnContext).instance.settings;
+  async function find(): Promise<string[] | false> {
+    const all = (await repairedRuns?.(prefix).catch(unless("forbidden"))) ?? [];
+    const own = all.filter((one) => isTimeOfKey(one.slice(prefix.length)));
+    return own.length > 0 && own;
+  }
+  const found = await p.step("look", find).catch(() => false);
+  return Array.isArray(found) ? found : [];
 }
 
 async function standingOf(p: ProcessContext, { id, holder }: Run): Promise<Seen["standing"]> {
@@ -87,13 +119,19 @@ function mayBeOpen(sight: Sight): boolean {
 
 /** Journals of release 0.2.0 have the same two operations. */
 export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
-  // A run that has restarted under this ID counts too, so the receive does not name the one that the schedule has started.
-  const over = Object.assign(p.result(id), { body: recv(resultChannel(id)).body });
-  const end = await p.select({ over, runs: otherwise() });
-  if (end.tag === "over") return end.ok || end.error.code === "cancelled" ? "over" : "failed";
+  const end = await endOf(p, id);
+  if (end) return end;
   // A run that was deleted never has a result.
   const isThere = await exists(p, id);
   return isThere === null ? "unknown" : isThere ? "open" : "absent";
+}
+
+async function endOf(p: ProcessContext, id: string): Promise<"over" | "failed" | undefined> {
+  // A run that has restarted under this ID counts too, so the receive does not name the one that the schedule has started.
+  const over = Object.assign(p.result(id), { body: recv(resultChannel(id)).body });
+  const end = await p.select({ over, runs: otherwise() });
+  if (end.tag !== "over") return undefined;
+  return end.ok || end.error.code === "cancelled" ? "over" : "failed";
 }
 
 function exists(p: ProcessContext, id: string): Promise<boolean | null> {

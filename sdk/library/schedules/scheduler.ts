@@ -13,7 +13,7 @@ import { unlessClosed } from "../../process/effects.js";
 import type { OwnContext } from "../../process/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
-import { holder, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
+import { forgottenRuns, holder, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
 import { countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
@@ -180,7 +180,8 @@ async function begin(o: Schedule, key: string): Promise<string | null> {
   const mustLook = overlap !== "allow" || runsOf(o).length >= listedMax;
   const seen = mustLook ? await earlierRuns(o) : [];
   const { next, alive, cancel: cancelled } = decide(overlap, seen);
-  const runs = mustLook ? watched(seen) : runsOf(o);
+  const earlier = mustLook ? watched(seen) : runsOf(o).filter(({ prefix }) => prefix === undefined);
+  const runs = [...forgottenRuns(o, `${run.name}/${o.key}-`), ...earlier];
   o.state = { ...o.state, runs, last: undefined, before: undefined };
   const why = `${alive[0]?.id} has not ended (overlap: ${overlap})`;
   for (const one of cancelled) {
@@ -192,7 +193,7 @@ async function begin(o: Schedule, key: string): Promise<string | null> {
   const child =
     next === "start"
       ? o.spawn(run, input, { id: key, labels })
-      : o.spawn(holder, { earlier: runs, run, input, id: key, ...(labels && { labels }) }, { id: key });
+      : o.spawn(holder, { earlier, run, input, id: key, ...(labels && { labels }) }, { id: key });
   o.state = { ...o.state, runs: [...runs, next === "start" ? { id } : { id, holder: child.id }] };
   o.vars["last"] = child.id;
   return child.id;

@@ -153,3 +153,24 @@ test("a completed run counts again after a reset", async () => {
   await cluster.advance("70 min");
   expect(news()).toBe("01-01T01:00 01-01T02:00 01-01T02:55 01-01T04:00");
 });
+
+test.for([
+  ["skip", "01-01T14:55 01-01T16:00"],
+  ["queue", "01-01T14:55 01-01T15:45"],
+] as const)("a run that the schedule has forgotten counts again after a reset: %s", async ([overlap, expected]) => {
+  cluster.worker({ processes });
+  await set("50 min", { cron: "0 * * * *", overlap });
+  await cluster.advance("895 min");
+  news();
+  await cluster.client.reset("report/s-2030-01-01T01:00:00.000Z", "start");
+  await cluster.advance("70 min");
+  expect(news()).toBe(expected);
+});
+
+test("a run that the schedule has not started does not count, although its key fits", async () => {
+  cluster.worker({ processes });
+  await cluster.client.start(report, "5h", { id: "s-2029-01-01T01:00:00.000Z" });
+  await set("50 min", { cron: "0 * * * *" });
+  await cluster.advance("70 min");
+  expect(news()).toBe("01-01T00:00 01-01T01:00");
+});
