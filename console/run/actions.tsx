@@ -11,7 +11,7 @@ import { resume } from "../parts/actions.js";
 import { Buttons, type Action } from "../parts/buttons.js";
 import { question, toast } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
-import { askToFork, askToRetry, mayRetry, previewRetry } from "./repairs.js";
+import { askToFork, askToResume, askToRetry, mayRetry, previewOf } from "./repairs.js";
 
 const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
   effect,
@@ -21,8 +21,7 @@ const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
   run: ({ ID }, reason) => post(`${runPath(ID)}/${verb}`, { Reason: reason || "in the console" }),
 });
 
-const steering = {
-  Resume: { ...resume, run: ({ ID }: RunSummaryOut) => post(`${runPath(ID)}/resume`, {}) },
+const endings = {
   Cancel: ending("cancel", "The code is told to stop, and can undo its work."),
   Terminate: ending("terminate", "The run ends at once. No code runs, so nothing is undone. Its callers get an error."),
 };
@@ -32,19 +31,25 @@ export const mayFork = ({ Type, Activity, Codec }: RunSummaryOut) => !Activity &
 export const markedActions: Record<string, Action<RunSummaryOut>> = {
   Retry: {
     effect: "Each run goes on where it failed.",
-    preview: previewRetry,
+    preview: (run) => previewOf(run, "retry"),
     fits: mayRetry,
     // The retry of a parent may have retried this run already.
     run: ({ ID }) => post(`${runPath(ID)}/retry`, {}).catch(unless("not_failed")),
   },
-  ...steering,
+  Resume: {
+    ...resume,
+    preview: (run) => previewOf(run, "resume"),
+    run: ({ ID }) => post(`${runPath(ID)}/resume`, {}),
+  },
+  ...endings,
 };
 
 export const RunButtons = ({ run }: { run: RunOut }) => (
   <>
     {!hasEnded(run) && mayWrite(run.ID) && <Button text="Tell…" run={() => askToTell(run)} />}
     {mayRetry(run) && <Button text="Retry…" look="main" run={() => askToRetry(run)} />}
-    <Buttons actions={steering} item={run} />
+    {resume.fits(run) && mayWrite(run.ID) && <Button text="Resume…" run={() => askToResume(run)} />}
+    <Buttons actions={endings} item={run} />
     {mayFork(run) && <Button text="Fork…" run={() => askToFork(run)} />}
   </>
 );

@@ -95,6 +95,12 @@ const againColumns: Columns<AgainOut> = {
 
 export function Plan(plan: RetryOut) {
   const { Again, MaybeAgain, Warnings = [], Complete } = plan;
+  if (plan.Resumed !== undefined)
+    return (
+      <p>
+        {plan.Resumed ? "The run continues where it was paused. No finished step runs again." : "It is not paused."}
+      </p>
+    );
   const hasNewKeys = [...Again, ...MaybeAgain].some(({ Keys }) => Keys === "new");
   return (
     <div class="plan">

@@ -27,8 +27,7 @@ export function repairButtons(run: RunOut, of: string, record: RecordOut) {
       Status === "retrying" &&
       (() => ask(of, "retry", { title: `Try the failing steps of ${of} now`, body: { Now: true } })),
     Settle: isWork && (isOpen || (Status === "failed" && isOwn && mayRetry(run))) && (() => askToSettle(of, record)),
-    Resume:
-      isOwn && run.Status === "paused" && (isOpen || Problem) && (() => ask(of, "resume", { title: `Resume ${of}` })),
+    Resume: isOwn && run.Status === "paused" && (isOpen || Problem) && (() => askToResume(run)),
     "Retry from here": isOwn && isOperation && mayRetry(run) && (() => askToRetry(run, record)),
     "Reset to here": isOwn && !run.Activity && (isOperation || Kind === "start") && (() => askToReset(run, record)),
   };
@@ -43,9 +42,11 @@ export const askToRetry = ({ ID }: RunOut, from?: RecordOut) =>
     read: (drops) => ({ DropSignals: flagOf(drops) }),
   });
 
+export const askToResume = ({ ID }: RunOut) => ask(ID, "resume", { title: `Resume ${ID}` });
+
 /** For a marked row, which cannot be forced. */
-export async function previewRetry({ ID }: RunSummaryOut) {
-  const plan = post<RetryOut>(`${runPath(ID)}/retry`, { DryRun: true });
+export async function previewOf({ ID }: RunSummaryOut, verb: "retry" | "resume") {
+  const plan = post<RetryOut>(`${runPath(ID)}/${verb}`, { DryRun: true });
   const shown = await plan.then(Plan, ({ message }: Error) => <p role="alert">{message}</p>);
   return [<h2>{ID}</h2>, shown];
 }
