@@ -154,11 +154,11 @@ function work(code: Code): void {
   quietWorker({ processes: [releases.today.process("job", { version: 1 }, code)] });
 }
 
-/** Runs a worker of 0.3.0 until it warns. @returns the warning */
-async function warningOfOldWorker(code: Code): Promise<string> {
+/** Runs a worker of an earlier release until it warns. @returns the warning */
+async function warningOfOldWorker(code: Code, version: Version = "0.3.0"): Promise<string> {
   let warn!: (message: string) => void;
   const warned = new Promise<string>((resolve) => (warn = resolve));
-  const worker = deploy("0.3.0", code, { warn });
+  const worker = deploy(version, code, { warn });
   const warning = await cluster.complete(warned);
   await cluster.complete(worker.stop());
   return warning;
@@ -426,6 +426,53 @@ test("a run that has drawn after a reset is stored with its epochs, in layout 10
   expect(await dataOf(run.id)).toMatchObject({ slct: 3, journal: [{ op: "start" }, { op: "1", epoch: 1 }] });
   await cluster.advance("61m");
   expect(await dataOf(run.id)).toMatchObject({ slct: 10, loops: { "2": { n: 1, epoch: 1 } } });
+});
+
+describe("a run with a large value that has drawn after a reset", () => {
+  const code: Code = async (p, input) => {
+    await p.step("point", () => null);
+    const drawn = p.uuid();
+    return [drawn, await p.inbox("go"), input?.length];
+  };
+  const input = "x".repeat(5000);
+  const error = { message: "the run was reset", code: "reset" };
+  const retried = { round: 1, keys: 1, at: t, attempts: 0, error, step: "point" };
+  const stored = {
+    Data: { slct: 11, ...running, minRelease: "0.5", retried, turn: 3, waits: { [t]: ["2"] }, spilled: { input: 0 } },
+    Journal: [
+      { op: "spill", is: "spill", did: true, of: "input", whole: { input } },
+      started,
+      { op: "1", is: "step point", value: null, t, ms: 0, epoch: 1 },
+    ],
+  };
+  const result = ["98d81755-3a67-4b19-a9ff-be812513b140", 7, input.length];
+
+  test("is written in layout 11", async () => {
+    work(code);
+    const run = await start("1", input);
+    await cluster.untilQuiescent();
+    await run.reset("point");
+    await cluster.untilQuiescent();
+    expect(await storedRun()).toEqual(stored);
+    await cluster.client.tell("job/1", "go", 7);
+    expect(await cluster.complete(run.result())).toEqual(result);
+  });
+
+  test("is left alone by a worker of 0.4.0, and a newer one draws the same value again", async () => {
+    const waitFor = (ID: string, Chan: string) => ({ ID, Cases: [{ Op: 1 as const, Chan }] });
+    await cluster.client.putState("job/1", {
+      Data: stored.Data,
+      Journal: { Add: stored.Journal },
+      Selects: [waitFor("cancel", "job/1/cancel"), waitFor("2", "job/1/~in/go")],
+      Own: ["job/1/cancel", "job/1/result"],
+    });
+    const old = clientOf("0.4.0");
+    await old.tell("job/1", "go", 7);
+    expect(await warningOfOldWorker(code, "0.4.0")).toContain("unknown_process");
+    expect(await storedRun()).toEqual(stored);
+    work(code);
+    expect(await cluster.complete(old.result("job/1"))).toEqual(result);
+  });
 });
 
 test("a map, a request and its answer are stored so, and a replay reads them", async () => {
