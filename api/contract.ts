@@ -101,6 +101,7 @@ export interface Answers {
   readonly Told: { readonly ID: string; readonly Inbox: string; readonly Created?: boolean };
   readonly Answered: runs.AnsweredOut;
   readonly Retried: runs.RetryOut;
+  readonly Forked: runs.ForkedOut;
   readonly RunsChanged: runs.RunsChangedOut;
 
   readonly ValueStore: values.ValueStoreOut;

@@ -9,12 +9,13 @@ import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan
 import { deleteDefinition, getDefinitions, putDefinition } from "./handlers/definitions.js";
 import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
-import type { Handler } from "./exchange.js";
+import type { Exchange, Handler, Reply } from "./exchange.js";
 import { getToken, inspect } from "./handlers/inspection.js";
 import { listLeases, lockState, pauseState, pollStates, takePulse, unlockState } from "./handlers/lease.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "./handlers/members.js";
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
+import { refuseReplacedPromise } from "./handlers/promises.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
 import { getRun } from "./handlers/run-wait.js";
 import { askRun, cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun, resetRun } from "./handlers/runs.js";
@@ -82,7 +83,7 @@ export const routes: readonly Route[] = [
   { path: "/channel", right: "names", methods: { GET: listChans, DELETE: dropChans } },
   { path: "/channel/:chan", right: "names", methods: { GET: getChan, PUT: makeChan, DELETE: dropChan } },
   { path: "/channel/:chan/buffer", right: "names", methods: { GET: getBuffer } },
-  { path: "/channel/:chan/close", right: "names", methods: { POST: closeChan } },
+  { path: "/channel/:chan/close", right: "names", methods: { POST: closeChecked } },
   { path: "/batch", right: "token", methods: { POST: (exchange) => runBatch(exchange, changes) } },
   { path: "/batch/lines", right: "token", methods: { POST: (exchange) => runLines(exchange, inLines) } },
   { path: "/run", right: "names", methods: { GET: overStates(getRuns) } },
@@ -161,6 +162,11 @@ const changes: InnerRoutes = new Map([...ofStates].filter(([name]) => !/^GET |\/
 const inLines: InnerRoutes = new Map(
   [...ofStates].filter(([name]) => changes.has(name) || name === "GET /state/:id" || name === "GET /channel"),
 );
+
+async function closeChecked(exchange: Exchange): Promise<Reply> {
+  await refuseReplacedPromise(exchange, ofStates);
+  return closeChan(exchange);
+}
 
 function overStates(handler: RunHandler): Handler {
   return (exchange) => withService(exchange, ofStates, handler);

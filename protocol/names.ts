@@ -153,6 +153,11 @@ export function isPromiseOf(id: string, chan: string): boolean {
   return chan.startsWith(`${id}/p/`) && !chan.endsWith("/heartbeat");
 }
 
+/** The operation that has made a promise of the process `id`. Undefined for any other channel. */
+export function promiseOpIn(id: string, chan: string): string | undefined {
+  return isPromiseOf(id, chan) ? chan.slice(`${id}/p/`.length).split("/")[0] : undefined;
+}
+
 /** The channel for heartbeats of an activity that is completed from outside by its token. */
 export function heartbeatChannel(token: string): string {
   return `${token}/heartbeat`;

@@ -493,3 +493,9 @@ export interface HeartbeatOut extends Pick<TaskOut, "LockUntil" | "LeaseMs"> {
 
 /** A task after the end of an attempt. */
 export type TaskEndOut = Pick<RunSummaryOut, "ID" | "Status">;
+
+/** The new run of a fork. */
+export interface ForkedOut extends RunOut {
+  /** The promises of the fork whose IDs nobody may know. Only the request that starts the fork gets them. */
+  readonly Warnings?: readonly string[];
+}

@@ -6,7 +6,7 @@ import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { factsOf, writeRun } from "../protocol/format.js";
 import { namespaceOf } from "../protocol/frozen/names.js";
 import { typeOf } from "../protocol/names.js";
-import { forkedData, renamed } from "../protocol/rewind/fork.js";
+import { forkedData, promiseWarnings, renamed } from "../protocol/rewind/fork.js";
 import type { Rewind } from "../protocol/rewind/rewind.js";
 import { risksOf } from "../protocol/rewind/risks.js";
 import type { JournalEntry, RunningData, StoredData } from "../protocol/run.js";
@@ -19,7 +19,7 @@ import { originals, storedLength } from "./outline.js";
 import { repairOut } from "./repair.js";
 import { droppedChildren, noChildren, risksOfSpent } from "./rewind/dropped-children.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
-import { addRun, effectsOf, newReport, type Report } from "./rewind/report.js";
+import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
 import { checkRisks } from "./rewind/rewind.js";
 import type { Service } from "./service.js";
 import { checkId, taken } from "./start.js";
@@ -58,15 +58,15 @@ export async function fork(
   service: Service,
   id: string,
   options: ForkOptions = {},
-): Promise<{ id: string; isCreated: boolean }> {
+): Promise<{ id: string; isCreated: boolean; warnings: readonly string[] }> {
   const made = identityOf(service, id, options);
   return withRun(service, id, async (seen) => {
     const known = await earlierFork(service, seen, made);
-    if (known && !isUnfinished(known)) return { id: made.id, isCreated: false };
+    if (known && !isUnfinished(known)) return { id: made.id, isCreated: false, warnings: [] };
     const plan = await sketchRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
     const { data } = await checkedFork(service, plan, made, options);
     await store(service, seen, { ...made, data, exists: known !== undefined }, options);
-    return { id: made.id, isCreated: true };
+    return { id: made.id, isCreated: true, warnings: promiseWarnings(plan, made.id) };
   });
 }
 
@@ -131,6 +131,7 @@ async function checkedFork(
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
   checkRisks(service, [...risksOf(plan), ...(await risksOfSpent(service, plan))], options, report);
+  for (const warning of promiseWarnings(plan, id)) warn(report, warning);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
   addRun(report, plan, { resumed: new Map(), dropped, deleted: [], values: undefined });

@@ -20,7 +20,7 @@ import { newRun, startRun } from "../../runs/start.js";
 import { checkChange } from "../../runs/states.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
-import { statusFilters, type AnsweredOut } from "../../protocol/runs.js";
+import { statusFilters, type AnsweredOut, type ForkedOut } from "../../protocol/runs.js";
 import { valueModes } from "../../protocol/timeline.js";
 import type { BodyOf } from "../bodies.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
@@ -184,8 +184,9 @@ export const forkRun: RunHandler = async (exchange, service) => {
   const body = await bodyOf(exchange, "ForkBody");
   if (body.DryRun) refuse("For the dry run of a fork, send the other fields to /run/{id}/fork/preview.");
   const made = await fork(service, id, { ...forkOf(body), requestId });
-  const { isCreated: isChanged } = made;
-  return answer(exchange, await readRun(service, made.id), { status: isChanged ? 201 : 200, isChanged });
+  const { isCreated: isChanged, warnings: Warnings } = made;
+  const forked: ForkedOut = { ...(await readRun(service, made.id)), ...(Warnings.length > 0 && { Warnings }) };
+  return answer(exchange, forked, { status: isChanged ? 201 : 200, isChanged });
 };
 
 /** This is a route and not a field, because a node of 0.4.0 would ignore the field and start the fork. */

@@ -2239,6 +2239,94 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     },
     required: ["ID", "DryRun", "Again", "MaybeAgain", "Complete"],
   },
+  Forked: {
+    description: "The new run of a fork.",
+    type: "object",
+    properties: {
+      ID: { type: "string" },
+      Type: { description: "The workflow, or the queue of a task.", type: "string" },
+      Status: {
+        description:
+          "`pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.",
+        type: "string",
+        enum: ["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"],
+      },
+      CodeVersion: { description: "Absent until a worker has chosen it, and if a codec hides it.", type: "string" },
+      Activity: { description: "Only of a task.", type: "string" },
+      Parent: { description: "The run that has started this one.", type: "string" },
+      Labels: { type: "object", additionalProperties: { type: "string" } },
+      Priority: { type: "integer" },
+      CreatedAt: { type: "integer" },
+      UpdatedAt: { type: "integer" },
+      EndedAt: { type: "integer" },
+      Version: { description: "Grows with each change. Pass it as `after` to wait for the next one.", type: "integer" },
+      Error: {
+        $ref: "#/components/schemas/RunError",
+        description: "In a list, only the beginning of `Message`, `Code` and `Class`.",
+      },
+      Problem: {
+        description: "Why a run does not go on. A run that has ended can only have the problem `owed`.",
+        type: "object",
+        properties: {
+          Code: {
+            type: "string",
+            enum: [
+              "retrying",
+              "no_worker",
+              "no_version",
+              "code_changed",
+              "bug",
+              "too_large",
+              "out_of_attempts",
+              "given_back",
+              "refused",
+              "owed",
+            ],
+          },
+          Message: { description: "One or two sentences for people.", type: "string" },
+          Since: { type: "integer" },
+          Op: {
+            description:
+              "The step that is retried or whose result is too large, or the operation at which the code has changed.",
+            type: "string",
+          },
+          NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
+          Attempt: {
+            description:
+              "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
+            type: "integer",
+          },
+          AttemptsMax: { type: "integer" },
+        },
+        required: ["Code", "Message", "Since"],
+      },
+      Limit: { $ref: "#/components/schemas/RunLimit" },
+      PausedReason: { type: "string" },
+      Codec: { description: "The codec that hides the data of this run from the nodes.", type: "string" },
+      Input: { description: "Absent if it is `undefined`, or was not kept." },
+      Output: { description: "Any JSON." },
+      Vars: { type: "object", additionalProperties: { description: "Any JSON." } },
+      ForkOf: { description: "The run that this one was forked from.", type: "string" },
+      Worker: { description: "The worker that has it now.", type: "string" },
+      Streams: {
+        description: "How many values each of its streams has.",
+        type: "object",
+        additionalProperties: { type: "integer" },
+      },
+      Now: {
+        description: "Its open steps and waits.",
+        type: "array",
+        items: { $ref: "#/components/schemas/RunRecord" },
+      },
+      Warnings: {
+        description:
+          "The promises of the fork whose IDs nobody may know. Only the request that starts the fork gets them.",
+        type: "array",
+        items: { type: "string" },
+      },
+    },
+    required: ["ID", "Type", "Status", "CreatedAt", "UpdatedAt", "Version", "Now"],
+  },
   RunsChanged: {
     description: "One page of an action by filter. Repeat the request with the cursor until it is null.",
     type: "object",

@@ -146,7 +146,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     summary: "Start a new run that has the results of this one before From. The status is 200 if that fork exists.",
     parameters: runMutation,
     body: "ForkBody",
-    answers: { 200: "Run", 201: "Run" },
+    answers: { 200: "Forked", 201: "Forked" },
     errors: [...body, "not_found", "exists", "encoded", "busy"],
   },
   "POST /run/{id}/fork/preview": {

@@ -4,10 +4,10 @@
  * With the same seed a replay gives the same random numbers and the same IDs of children. A random epoch gives all that follows
  * new idempotency keys, IDs and random numbers.
  */
-import { factsOf, formatFor, readAs } from "../format.js";
+import { closedChannelOf, factsOf, formatFor, readAs } from "../format.js";
 import { resultOwner } from "../frozen/names.js";
 import { present } from "../frozen/present.js";
-import { isPrivateTo, ownerOf, typeOf } from "../names.js";
+import { isPrivateTo, ownerOf, promiseOpIn, typeOf } from "../names.js";
 import { labelOf, labelOfBodies, parseLabel, type CaseShape } from "../operation.js";
 import type { JournalEntry, RunningData } from "../run.js";
 import { timeInKey } from "../schedule-keys.js";
@@ -15,6 +15,7 @@ import { isSpillEntry } from "../spill.js";
 import { withTimeoutOfDefinition } from "./data.js";
 import type { Rewind } from "./rewind.js";
 import { isWork } from "./risks.js";
+import { withFailedIterations } from "./values.js";
 
 export interface Fork {
   /** Without its namespace. */
@@ -72,6 +73,38 @@ export function forkedData(
     ...((hasLoops || isMoved || optional.older) && { gaps }),
   };
   return fork.hasDefinitions ? withTimeoutOfDefinition(data, version !== old.version) : data;
+}
+
+/** Promises that one answer names. */
+const promiseWarningsMax = 10;
+
+/**
+ * A fork has its own ID for each promise. If it skips the work that has handed out the ID of the original, nobody knows the new one.
+ * That is no refusal, because the code can also show the ID in its variables.
+ * @param forkId with its namespace
+ */
+export function promiseWarnings({ seen, journal, removed, open, loops }: Rewind, forkId: string): string[] {
+  const settled = new Set(journal.map(closedChannelOf));
+  const waits = [...withFailedIterations(removed), ...open];
+  const awaited = new Set(waits.flatMap(({ is }) => casesIn(is).map(({ Chan }) => String(Chan))));
+  const skipped = [...journal.map(({ op }) => op), ...Object.keys(loops)];
+  const unknown = [...awaited].filter((chan) => {
+    const made = promiseOpIn(seen.ownId, chan);
+    return made !== undefined && !settled.has(chan) && skipped.some((op) => comesAfter(op, made));
+  });
+  return unknown.slice(0, promiseWarningsMax).map((chan) => {
+    const own = forkId.slice(seen.space.length) + chan.slice(seen.ownId.length);
+    return (
+      `${forkId} has its own promise ${own}, but skips steps that may have handed out the ID. ` +
+      `Resolve or reject this ID yourself, or fork from the step that hands it out.`
+    );
+  });
+}
+
+/** Whether the scope of `earlier` has asked for `op` later, or for the branch or loop that has it. */
+function comesAfter(op: string, earlier: string): boolean {
+  const scope = earlier.slice(0, earlier.lastIndexOf(".") + 1);
+  return op.startsWith(scope) && Number.parseInt(op.slice(scope.length)) > Number(earlier.slice(scope.length));
 }
 
 /** What the fork would need of the original, and cannot share with it. */

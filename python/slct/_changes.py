@@ -1,5 +1,6 @@
 """The calls that repair one run, or change all that pass a filter, without their I/O."""
 
+import logging
 import uuid
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -10,6 +11,8 @@ from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
 from ._runs import Started
+
+log = logging.getLogger("slct")
 
 # Runs that one request changes. Each takes a write of its own.
 CHANGED_MAX = 100
@@ -103,6 +106,8 @@ def fork(
 ) -> Call[Started]:
     body = _fork_body(namespace, id, key, from_, version, force)
     answer = yield Request("POST", namespace.path("run", id, "fork"), body=body)
+    for warning in answer.body.get("Warnings", []):
+        log.warning("%s", warning)
     return Started(namespace.local(answer.body["ID"]), answer.status == 201)
 
 

@@ -222,7 +222,7 @@ function promises(access: Access) {
   return {
     /**
      * Resolves a promise of a run, or completes an activity by its token.
-     * @throws SlctError `closed` if it is settled already
+     * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
      */
     async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
       const [what, coding] = ["the value of a promise", codingOf(access, options)];
@@ -252,7 +252,7 @@ function promises(access: Access) {
 
     /**
      * Rejects a promise of a run, or an activity by its token. The code that awaits it gets a {@link Failure}.
-     * @throws SlctError `closed` if it is settled already
+     * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
      */
     async reject(promise: string, error: unknown, options: MutationOptions = {}): Promise<void> {
       await channels.closeChannel(promise, await sealed(codecs, { error: writeThrown(error) }), options);

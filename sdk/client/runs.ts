@@ -228,6 +228,7 @@ function changes(access: Access) {
     ): Promise<Started<Output>> {
       const { how, options } = splitFork(given);
       const made = await fork(serviceOf(access, options), run as string, how);
+      for (const warning of made.warnings) access.warn(warning);
       return { id: made.id, created: made.isCreated };
     },
 
