@@ -73,7 +73,10 @@ async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime):
   return { data: { ...accepted, ...timed }, needs, options: definition && optionsOf(definition) };
 }
 
-/** `migrate` moves the run before it has begun. So it does with those of a schedule that names an earlier version. */
+/**
+ * Whether the run has not begun, and `migrate` moves it to another version. This happens to each run of a schedule that still
+ * names an earlier version.
+ */
 function isMovedUnstarted({ process: name, version, turn, task }: StoredData, { registry }: Runtime): boolean {
   const code = turn === 0 && !task && version !== "" ? registry.codeFor({ name, version }) : undefined;
   return code !== undefined && code.version !== version;

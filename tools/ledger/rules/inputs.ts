@@ -32,7 +32,7 @@ function* signalLost(facts: Facts): Iterable<string> {
   }
 }
 
-/** Code without branches reads its signals in the order in which they were sent, also after they have returned. */
+/** A workflow without branches must read signals in the order of their sending, even if a repair has given them back to it. */
 function* signalOrder(facts: Facts): Iterable<string> {
   const positionOf = (input: string) => facts.all("told").findIndex(({ value }) => value === input);
   for (const done of facts.all("completed")) {
