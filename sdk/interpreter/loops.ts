@@ -70,7 +70,7 @@ export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const frame = run.loops.get(loop);
   const { dropped, spared, values, children } = dropIteration(run, iteration, { next, frame });
   const received = frame && values && { received: undefined, ...withValues(frame, values) };
-  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }, received, children));
+  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared, ...children }, received));
   forgetAborted(run, iteration);
   forgetOlderWays(run, loop);
   notePast(run, dropped);

@@ -354,7 +354,9 @@ test("a loop that has spared the channels of a child continues with a worker of 
   const jobOf = (version: Version) => [releases[version].process("job", { version: 1 }, code)];
   await start("1");
   await shift("today", jobOf("today"));
-  expect((await dataOf("job/1")).loops).toEqual({ 1: { n: 1, carry: "child/1", spared: ["child/1"], t } });
+  expect((await dataOf("job/1")).loops).toEqual({
+    1: { n: 1, carry: "child/1", spared: ["child/1"], childTypes: ["child"], t },
+  });
   await cluster.client.tell("job/1", "go", null);
   await shift("0.3.0", jobOf("0.3.0"));
   expect(await cluster.client.result("job/1")).toBe("child/1");
