@@ -6,7 +6,7 @@
  * its next attempt. So the journal knows nothing of limits, and they can change without a new version.
  */
 import type { CaseOut, PlaceOut, ResultOut, StateOut } from "./answers.js";
-import { factsOf, withFacts } from "./format.js";
+import { factsOf, readData, withFacts } from "./format.js";
 import { readGateId, readQueueChannel, readRuleId, replacedReason, ruleId } from "./frozen/limits.js";
 import type { Ticket } from "./limits.js";
 import { cancelChannel, isPassOf, splitId, cancelSelect } from "./frozen/names.js";
@@ -186,7 +186,7 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
   const patch = isOpen("priority", Priority) && priority !== Priority ? { Priority: priority } : undefined;
   if (!isOpen("timeout", data.timeoutMs) || timeoutMs === data.timeoutMs) return patch && { patch };
   const timed = { ...withFacts(data, { isExtended: true }), timeoutMs, timeoutFrom: "definition" as const };
-  const Add = [interruption({ id, data: { journal: [], ...timed }, startAt: data.retried?.at ?? startAt })];
+  const Add = [interruption({ id, data: readData(timed), startAt: data.retried?.at ?? startAt })];
   return { patch: { ...patch, Replace: [cancelSelect], Add }, data: timed };
 }
 

@@ -10,7 +10,7 @@
  * | 0.2.0   | 1 to 3  | `task`, `raw`, `refusedValue`, `retried`, `run`  | the marks, `kept`, `keyed`                     |
  * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
  * | 0.4.0   | 1 to 9  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
- * | 0.5.0   | 1 to 11 | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`               |
+ * | 0.5.0   | 1 to 9  | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`               |
  *
  * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too.
  * Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
@@ -38,7 +38,7 @@ export interface Facts {
   readonly isApart?: boolean;
   /** That journal has its large values too. */
   readonly isSpilled?: boolean;
-  /** As in its data. */
+  /** Workers of 0.3.0 must leave it to others. */
   readonly minRelease?: MinRelease | undefined;
 }
 
@@ -52,8 +52,6 @@ const layouts: Readonly<Record<Layout, Facts>> = {
   7: { isExtended: true, minRelease: "0.4" },
   8: { isApart: true, isSpilled: true, minRelease: "0.4" },
   9: { isExtended: true, isUnpinned: true, minRelease: "0.4" },
-  10: { isExtended: true, minRelease: "0.5" },
-  11: { isApart: true, isSpilled: true, minRelease: "0.5" },
 };
 
 /** The member of the data that has the layout. */
@@ -65,7 +63,6 @@ export function factsOf({ slct }: Format): Facts {
 
 /** The layout for these facts. One number cannot say all of them, so the first one here wins. */
 export function formatFor(facts: Facts): Format {
-  if (facts.minRelease === "0.5" && !facts.isUnpinned) return { slct: facts.isApart ? 11 : 10 };
   if (facts.minRelease) return { slct: facts.isApart ? 8 : facts.isUnpinned ? 9 : 7 };
   if (facts.isSpilled) return { slct: 6 };
   if (facts.isApart) return { slct: 2 };
@@ -94,18 +91,32 @@ export function isDoneData(data: unknown): data is DoneData {
 // ---------------------------------------------------------------------------------------------------------------- runs
 
 /**
+ * The name of the workflow of a run. With `minRelease: "0.5"` it is stored in a list, so a worker of 0.4.0 finds no such workflow and
+ * leaves the run to others. A new layout would do that too, but clients of 0.4.0 could then no longer ask or cancel the run.
+ */
+export function workflowOf({ process }: Pick<StoredData, "process">): string {
+  return typeof process === "string" ? process : process[0];
+}
+
+/**
  * A run with its journal and its large values in their places.
  * @param stateJournal the decoded journal of the state. It is needed only if the run has its journal there
  */
 export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[] = []): RunningData {
-  if (!factsOf(stored).isApart) return { journal: [], ...stored };
-  const data = withSpilledValues({ ...stored, journal: stateJournal });
+  if (!factsOf(stored).isApart) return readData(stored);
+  const data = withSpilledValues({ ...readData(stored), journal: stateJournal });
   return withFacts(data, { isSpilled: false, minRelease: undefined });
+}
+
+/** A run as far as `Data` has it. Its journal is empty if that is stored apart. */
+export function readData(stored: StoredData): RunningData {
+  return { journal: [], ...stored, process: workflowOf(stored) };
 }
 
 /** What `Data` has of a run that goes on. */
 export function writeRun({ journal, ...data }: RunningData): StoredData {
-  const stored = data.minRelease ? withFacts(data, { minRelease: data.minRelease }) : data;
+  const marked = data.minRelease ? withFacts(data, { minRelease: data.minRelease }) : data;
+  const stored: StoredData = data.minRelease === "0.5" ? { ...marked, process: [data.process] } : marked;
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
 }
 

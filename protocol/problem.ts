@@ -68,8 +68,9 @@ function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): R
     return { Code: returned.code, Message, Since: returned.since };
   }
   if (Status !== "pending") return undefined;
-  // A worker of an earlier release does not know the layout.
-  if (run?.minRelease && / is not that of a run$/.test(returned.message))
+  // A worker of an earlier release does not know the layout, or cannot read the name of the workflow.
+  const isTooNew = run?.minRelease === "0.5" && returned.message.endsWith("this worker has no such workflow");
+  if (run?.minRelease && (isTooNew || returned.message.endsWith(" is not that of a run")))
     return {
       Code: "no_version",
       Message: `The run needs a worker of release ${run.minRelease} or later.`,

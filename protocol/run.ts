@@ -11,7 +11,7 @@ import type { Json, ResultOut } from "./answers.js";
 export type ProcessData = StoredData | DoneData;
 
 /** The version of the format. format.ts says what each one means. */
-export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
+export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
 
 /** The first release whose workers may replay a run. */
 export type MinRelease = "0.4" | "0.5";
@@ -268,7 +268,11 @@ export interface Past {
 export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: string; readonly left: true } & Notes);
 
 /** `Data` of a process that has not ended. */
-export type StoredData = Omit<RunningData, "journal"> & Partial<Pick<RunningData, "journal">>;
+export interface StoredData extends Omit<RunningData, "journal" | "process"> {
+  readonly journal?: RunningData["journal"];
+  /** With `minRelease: "0.5"` the name is in a list: see `workflowOf` in format.ts. */
+  readonly process: string | readonly [string];
+}
 
 export interface DoneData {
   readonly slct: 1;

@@ -16,7 +16,7 @@ import {
 } from "./attempts.js";
 import { parseDuration } from "./duration.js";
 import { endOf, endStatusOf } from "./end.js";
-import { factsOf, withFacts, readAs, writeStepNotes } from "./format.js";
+import { factsOf, withFacts, readAs, readData, writeStepNotes } from "./format.js";
 import { labelOf, caseOps } from "./operation.js";
 import type { SelectBody } from "./requests.js";
 import { cancelSelect } from "./frozen/names.js";
@@ -82,7 +82,7 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
     (at && { op: startSelect, is: startSelect, at, case: 0, ...notesOf(input, { t: nowMs }) });
   const whole = isApart ? withFacts(stored, { isApart: false, isSpilled: false, isExtended: true }) : stored;
   const data: RunningData = {
-    ...without(whole, "gaps", "begun"),
+    ...without(readData(whole), "gaps", "begun"),
     ...(input.keep === "result" && { keep: input.keep }),
     keepsDates: true,
     journal: start ? [start] : [],

@@ -2,7 +2,7 @@
  * Gives a step or a called activity its outcome by hand, in one entry. protocol/settle.ts decides which one, and what is stored.
  */
 import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../protocol/amend.js";
-import { errorOf } from "../protocol/format.js";
+import { errorOf, readData } from "../protocol/format.js";
 import { cancelChannel, resultChannel, resultOwner } from "../protocol/frozen/names.js";
 import { stepNameIn } from "../protocol/operation.js";
 import type { CloseItem } from "../protocol/requests.js";
@@ -113,7 +113,7 @@ async function openTarget(
   const { state } = seen;
   // Only a call needs the journal, and a busy run would change while that is read.
   const hasCalls = state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => resultOwner(Chan)));
-  const data = hasCalls || run.task ? await readOutline(service, state, run, {}) : { journal: [], ...run };
+  const data = hasCalls || run.task ? await readOutline(service, state, run, {}) : readData(run);
   const target = chooseTarget(seen, openTargets(seen, data, step), step);
   const objection = typeof target === "string" ? target : objectionToCall(seen, target);
   if (objection === undefined) return target as Target;

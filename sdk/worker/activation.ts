@@ -36,7 +36,7 @@ import {
   takeAborted,
 } from "../interpreter/for-worker.js";
 import type { Json, StateOut } from "../../protocol/answers.js";
-import { isProcessData } from "../../protocol/format.js";
+import { isProcessData, workflowOf } from "../../protocol/format.js";
 import type { Admitted } from "../../protocol/admission.js";
 import { prefixOf } from "../../protocol/names.js";
 import { returnedIn } from "../../protocol/run.js";
@@ -70,10 +70,10 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   const data = (await read(runtime.codingFor(holder), state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
-  if (!state.ID.startsWith(prefixOf(data.process)))
+  if (!state.ID.startsWith(prefixOf(workflowOf(data))))
     throw new SlctError(
       "bad_id",
-      `state ${state.ID} names the workflow ${data.process}, but its ID is that of another`,
+      `state ${state.ID} names the workflow ${workflowOf(data)}, but its ID is that of another`,
     );
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));

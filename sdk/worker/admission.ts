@@ -4,7 +4,7 @@
 import { admit, wakeOf, type Admitted, type Arrival } from "../../protocol/admission.js";
 import type { Json, StateOut } from "../../protocol/answers.js";
 import { has } from "../../protocol/frozen/features.js";
-import { factsOf } from "../../protocol/format.js";
+import { factsOf, readData, workflowOf } from "../../protocol/format.js";
 import { withTimeoutOfDefinition } from "../../protocol/rewind/data.js";
 import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
@@ -47,7 +47,7 @@ export async function admission(
   const decision = admit({ state, ...defined, options: isSupported ? defined.options : undefined });
   if (decision.kind === "admitted") return decision;
   if (isSupported === false && defined.needs.length > 0)
-    throw new SlctError("unknown_process", waitsForUpgrade([stored.process]));
+    throw new SlctError("unknown_process", waitsForUpgrade([workflowOf(stored)]));
   const { patch, data } = decision;
   try {
     await holder.store(data ? { ...patch, Data: await write(runtime.codingFor(holder), data) } : patch);
@@ -63,7 +63,7 @@ async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime):
   const accepted = await runtime.registry.acceptForLimits(stored);
   // The code fails a run with a wrong input.
   if (accepted === undefined) return { data: stored, needs: [] };
-  const found = runtime.registry.find({ journal: [], ...accepted });
+  const found = runtime.registry.find(readData(accepted));
   const { process } = found;
   const definition = process.task ? process.activityNamed?.(taskOf(accepted)?.activity ?? "") : process;
   const data = process.isHosted && process.limits ? await withInput(found.data, holder, runtime) : found.data;
@@ -77,7 +77,8 @@ async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime):
  * Whether the run has not begun, and `migrate` moves it to another version. This happens to each run of a schedule that still
  * names an earlier version.
  */
-function isMovedUnstarted({ process: name, version, turn, task }: StoredData, { registry }: Runtime): boolean {
+function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
+  const { process: name, version, turn, task } = readData(stored);
   const code = turn === 0 && !task && version !== "" ? registry.codeFor({ name, version }) : undefined;
   return code !== undefined && code.version !== version;
 }

@@ -4,7 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
-import { factsOf, withFacts } from "../../protocol/format.js";
+import { factsOf, readData, withFacts } from "../../protocol/format.js";
 import { typeOf } from "../../protocol/names.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
@@ -107,7 +107,7 @@ export class Registry {
    */
   async acceptForLimits(stored: StoredData): Promise<StoredData | undefined> {
     if (stored.raw !== "outside") return stored;
-    const { process, data } = this.find({ journal: [], ...stored });
+    const { process, data } = this.find(readData(stored));
     if (!process.limits || !process.accepts || data.raw !== "outside") return stored;
     try {
       return { ...stored, ...(await acceptInput(process.accepts, stored)), raw: undefined };

@@ -4,6 +4,7 @@
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
 import { withOlderWays, type Run } from "../interpreter/for-worker.js";
 import type { ResultOut, SelectOut, StateOut } from "../../protocol/answers.js";
+import { readData } from "../../protocol/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
 import { isEndChannel } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
@@ -82,7 +83,7 @@ function withSignals(data: RunningData, taken: readonly ResultOut[], { gaps }: S
 function resumed({ ID: id, Selects }: StateOut, data: StoredData): Patch {
   const select = Selects.find(({ ID }) => ID === cancelSelect);
   const startAt = data.retried?.at;
-  if (select === undefined) return { Add: [startNow, interruption({ id, data: { journal: [], ...data }, startAt })] };
+  if (select === undefined) return { Add: [startNow, interruption({ id, data: readData(data), startAt })] };
   if (select.Result === undefined) return { Add: [startNow] };
   // The token may not cover the caller of a task, so the end of that caller becomes a plain cancellation.
   const ownCases = ({ ID, Cases }: SelectOut) => ({ ID, Cases: Cases.filter(({ Chan }) => !isEndChannel(Chan)) });

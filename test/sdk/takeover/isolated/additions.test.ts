@@ -394,12 +394,17 @@ describe("a retry with a cancelled child", () => {
     return worker;
   }
 
-  test("is stored in layout 10, and waits for a worker that is newer than 0.4.0", async () => {
+  test("is stored with its name in a list, and waits for a worker that is newer than 0.4.0", async () => {
     await fail("0.4.0");
     await cluster.client.retry("job/1");
     await cluster.advance("10s");
     const checks = { ending: [], inTheWay: [], beforeMs: expect.any(Number) as number };
-    expect(await dataOf("job/1")).toMatchObject({ slct: 10, minRelease: "0.5", gaps: { children: {}, checks } });
+    expect(await dataOf("job/1")).toMatchObject({
+      slct: 7,
+      process: ["job"],
+      minRelease: "0.5",
+      gaps: { children: {}, checks },
+    });
     expect((await cluster.client.getRun("job/1")).Problem).toMatchObject({ Code: "no_version" });
     quietWorker({ processes: definitionsOf("today") });
     await cluster.advance("40s");
@@ -416,7 +421,7 @@ describe("a retry with a cancelled child", () => {
   });
 });
 
-test("a run that has drawn after a reset is stored with its epochs, in layout 10", async () => {
+test("a run that has drawn after a reset is stored with its epochs", async () => {
   deploy("today", async (p) => {
     await p.step("point", () => null);
     await p.loop(0, (_, p) => p.sleep("1h").then(() => p.random()));
@@ -427,7 +432,7 @@ test("a run that has drawn after a reset is stored with its epochs, in layout 10
   await cluster.untilQuiescent();
   expect(await dataOf(run.id)).toMatchObject({ slct: 3, journal: [{ op: "start" }, { op: "1", epoch: 1 }] });
   await cluster.advance("61m");
-  expect(await dataOf(run.id)).toMatchObject({ slct: 10, loops: { "2": { n: 1, epoch: 1 } } });
+  expect(await dataOf(run.id)).toMatchObject({ process: ["job"], loops: { "2": { n: 1, epoch: 1 } } });
 });
 
 describe("a run with a large value that has drawn after a reset", () => {
@@ -440,7 +445,16 @@ describe("a run with a large value that has drawn after a reset", () => {
   const error = { message: "the run was reset", code: "reset" };
   const retried = { round: 1, keys: 1, at: t, attempts: 0, error, step: "point" };
   const stored = {
-    Data: { slct: 11, ...running, minRelease: "0.5", retried, turn: 3, waits: { [t]: ["2"] }, spilled: { input: 0 } },
+    Data: {
+      slct: 8,
+      ...running,
+      process: ["job"],
+      minRelease: "0.5",
+      retried,
+      turn: 3,
+      waits: { [t]: ["2"] },
+      spilled: { input: 0 },
+    },
     Journal: [
       { op: "spill", is: "spill", did: true, of: "input", whole: { input } },
       started,
@@ -449,7 +463,7 @@ describe("a run with a large value that has drawn after a reset", () => {
   };
   const result = ["98d81755-3a67-4b19-a9ff-be812513b140", 7, input.length];
 
-  test("is written in layout 11", async () => {
+  test("is written with its name in a list", async () => {
     work(code);
     const run = await start("1", input);
     await cluster.untilQuiescent();
@@ -474,6 +488,21 @@ describe("a run with a large value that has drawn after a reset", () => {
     expect(await storedRun()).toEqual(stored);
     work(code);
     expect(await cluster.complete(old.result("job/1"))).toEqual(result);
+  });
+
+  test("takes a signal, a request and a cancellation from a client of 0.4.0", async () => {
+    work(code);
+    const run = await start("1", input);
+    await cluster.untilQuiescent();
+    await run.reset("point");
+    await cluster.untilQuiescent();
+    const old = clientOf("0.4.0");
+    await old.startAndTell("job", input, "other", 1, { id: "1" });
+    const asked = old.ask("job/1", "size", null, { wait: "1s" }).catch((error: { code: string }) => error.code);
+    expect(await cluster.complete(asked)).toBe("not_ready");
+    await old.cancel("job/1");
+    await cluster.untilQuiescent();
+    expect((await old.getRun("job/1")).Status).toBe("cancelled");
   });
 });
 
