@@ -70,7 +70,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await press(page, "Pause");
     await go(page, "run/shop:pay/1");
     await see(page, "It was paused: in the console");
-    await press(page, "Resume…");
+    await page.locator("header").getByRole("button", { name: "Resume…" }).click();
     await see(page, "The run continues where it was paused.");
     for (const button of ["Resume", "Cancel…", "Cancel"]) await press(page, button);
     await see(page, "It was cancelled after");
