@@ -379,7 +379,15 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry = Notes & Outcome & Received & Epoch;
+export type JournalEntry = Notes & Outcome & Received & Epoch & Moment;
+
+/** The time of the turn that began with this result or iteration: see sdk/interpreter/clock.ts. Times of the log, in unix ms. */
+export interface Moment {
+  /** `p.now()`. Absent: the time of the last select. */
+  readonly now?: number | undefined;
+  /** When a worker got to it, if that was later. Deadlines start then. */
+  readonly seen?: number | undefined;
+}
 
 /** A rewind with new idempotency keys begins an epoch. Random numbers and the IDs of promises depend on it. */
 export interface Epoch {
@@ -509,7 +517,7 @@ export type Outcome =
 export const marks = { failed: "failed", undo: "undo" } as const;
 
 /** Where a loop is. */
-export interface LoopFrame extends Received, Epoch {
+export interface LoopFrame extends Received, Epoch, Moment {
   /** Number of the iteration, from 0. */
   readonly n: number;
   readonly carry: Json;

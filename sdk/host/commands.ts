@@ -181,7 +181,7 @@ export class Commands {
     if (wire.Request !== undefined) operation.asked = selected as Operation["asked"];
     if (selected.error) operation.causes = causesOf(selected.error);
     const Error = selected.error && wireErrorOf(selected.error);
-    return Object.assign(answerOf(wire, selected), { At: this.#instance.run.nowMs, Error });
+    return Object.assign(answerOf(wire, selected), { Error });
   }
 
   /** It has no answer, so the select of its result gets its error. */

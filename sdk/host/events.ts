@@ -6,15 +6,15 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, requestNameIn } from "../../protocol/names.js";
 import { caseOps, parseLabel } from "../../protocol/operation.js";
 import { placeName, type JournalEntry, type Letter } from "../../protocol/run.js";
-import { comingEntries, drawingEpoch, type Run } from "../interpreter/for-code.js";
+import { clockAfter, comingEntries, drawingEpoch, type Run } from "../interpreter/for-code.js";
 import { readError } from "../values/errors.js";
 import { wireErrorOf } from "./errors.js";
 import type { Answer, Event } from "./messages.js";
 
-export function textOf(event: Event, epoch: number): string {
+export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;
-  if (!("Op" in event)) return JSON.stringify({ ...event, Epoch });
-  const { Op, Branch, Case, At, Value, Headers, Closed, Error } = event;
+  if (!("Op" in event)) return JSON.stringify({ ...event, At, Epoch });
+  const { Op, Branch, Case, Value, Headers, Closed, Error } = event;
   const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
   return JSON.stringify({ Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Error, Epoch });
 }
@@ -24,21 +24,22 @@ export function textOf(event: Event, epoch: number): string {
  * @param isHidden the code does not get the result of this operation as it is
  */
 export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iterable<string> {
-  let { nowMs } = run;
+  let { clock } = run;
   for (const entry of comingEntries(run)) {
     const read = readEntry(entry);
     if (!isOperation(entry.op) || isHidden(entry.op)) return;
-    if (read.kind === "wait") nowMs = Math.max(nowMs, read.firedAt);
+    clock = clockAfter(clock, entry, run.loops);
+    const turn = { epoch: drawingEpoch(entry), nowMs: clock.turn.now };
     if (read.kind === "step" || read.kind === "loop") {
       const { result, error } = read;
       const Value = result?.lost === undefined ? result?.value : undefined;
-      yield `[${textOf({ Op: entry.op, Value, Error: error && wireErrorOf(readError(error)) }, drawingEpoch(entry))}]`;
+      yield `[${textOf({ Op: entry.op, Value, Error: error && wireErrorOf(readError(error)) }, turn)}]`;
     } else if (read.kind === "wait" && read.refusal === undefined) {
       const outcome = outcomeOf(run.origin.id, entry, read);
       if (outcome === undefined) return;
       // A select that has refused a value waits again below its own name.
       const Op = entry.op.replace(/\.0\.\d+$/, "");
-      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case, At: nowMs }), drawingEpoch(entry))}]`;
+      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case }), turn)}]`;
     }
   }
 }

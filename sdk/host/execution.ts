@@ -2,7 +2,7 @@
  * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
  */
 import { present } from "../../protocol/frozen/present.js";
-import { brokenBy, isOver, iterationOf, passedBy, useEpoch } from "../interpreter/for-code.js";
+import { brokenBy, isOver, iterationOf, passedBy, readClock, useEpoch } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import { secret } from "../process/effects.js";
 import { withOrigin } from "../process/guard.js";
@@ -71,7 +71,7 @@ export class Execution implements RemoteCode {
       Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
       ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
     };
-    this.#emit({ Start, At: run.nowMs }, this.#branches.main);
+    this.#emit({ Start }, this.#branches.main);
   }
 
   cancelled(error: Error): void {
@@ -103,8 +103,9 @@ export class Execution implements RemoteCode {
 
   /** Must be called in a turn. The worker gets all events of a turn together, when that is over. */
   #emit(event: Event, branch: Branch): void {
-    const epoch = useEpoch(this.#instance.run, branch.scope);
-    const text = textOf("Op" in event ? { ...event, Value: toWire(event.Value) } : event, epoch);
+    const { run } = this.#instance;
+    const turn = { epoch: useEpoch(run, branch.scope), nowMs: readClock(run, branch.scope) };
+    const text = textOf("Op" in event ? { ...event, Value: toWire(event.Value) } : event, turn);
     this.#branches.weigh(weightOf(text) + messageWeight, branch);
     if (this.#events.push(text) > 1) return;
     this.#instance.turns

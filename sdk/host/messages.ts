@@ -161,11 +161,8 @@ export interface AttemptOrder {
   readonly LastDetails: Json | undefined;
 }
 
-export type Event =
-  | { readonly Start: RunStart; readonly At: number }
-  | { readonly Cancel: WireError }
-  | { readonly Undo: string }
-  | Answer;
+/** events.ts adds `At` and `Epoch`. */
+export type Event = { readonly Start: RunStart } | { readonly Cancel: WireError } | { readonly Undo: string } | Answer;
 
 export interface RunStart {
   readonly ID: string;
@@ -183,7 +180,6 @@ export interface Answer {
   readonly Op: string;
   readonly Branch?: string | undefined;
   readonly Case?: number | undefined;
-  readonly At?: number | undefined;
   readonly Value?: unknown;
   readonly Headers?: ProcessHeaders | undefined;
   readonly Closed?: true | undefined;

@@ -22,6 +22,7 @@ import { interruptionError } from "../../protocol/start.js";
 import { readError, writeError } from "../values/errors.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
+import { clockAfter, newMoment } from "./clock.js";
 import { hasChanges } from "./commit.js";
 import { enterEpoch, newEpoch } from "./epochs.js";
 import { entryOf } from "./journal.js";
@@ -237,13 +238,14 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
   const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);
+  Object.assign(entry, newMoment(run, entry));
   journal.push(entry);
   addLoad(run, entry);
   return give(run, entry);
 }
 
 function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
-  const entry = Object.assign(outcome, newEpoch(run));
+  const entry = Object.assign(outcome, newEpoch(run), newMoment(run, outcome));
   run.retries.delete(entry.op);
   run.ended.delete(entry.op);
   run.journal.push(entry);
@@ -259,7 +261,7 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   const wait = readAs(entry, "wait");
   run.given = entry;
   enterEpoch(run, entry);
-  if (wait) run.nowMs = Math.max(run.nowMs, wait.firedAt);
+  run.clock = clockAfter(run.clock, entry, run.loops);
   if (op === cancelSelect) return wait && cancel(run, wait);
   if (op === startSelect) {
     run.phase = { is: "running" };

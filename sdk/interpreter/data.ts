@@ -37,7 +37,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
   const isBeyondOld = run.needsNewWorker || run.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
-  const minRelease = run.usesEpochs ? "0.5" : (run.data.minRelease ?? (isBeyondOld ? "0.4" : undefined));
+  const minRelease = run.excludesOlderWorkers ? "0.5" : (run.data.minRelease ?? (isBeyondOld ? "0.4" : undefined));
   const format = formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined });
   const rest: Omit<RunningData, "slct" | "process" | "version"> = {
     seed,

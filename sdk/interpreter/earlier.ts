@@ -20,3 +20,9 @@ export function letsValuesPass(run: Run): boolean {
 export function keepsDates({ origin: { data } }: Run): boolean {
   return data.keepsDates ?? data.journal.length === 0;
 }
+
+/** Workers up to 0.4 would replay the run differently from now on. No step may begin before that is stored. */
+export function excludeOlderWorkers(run: Run): void {
+  if (!run.excludesOlderWorkers) run.unstored.hasOther = true;
+  run.excludesOlderWorkers = true;
+}

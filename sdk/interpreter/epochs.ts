@@ -5,8 +5,9 @@
  * of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration notes its epoch too.
  */
 import type { Epoch, RunningData } from "../../protocol/run.js";
+import { excludeOlderWorkers } from "./earlier.js";
 import type { Definition, Run } from "./run.js";
-import type { Scope } from "./scope.js";
+import { begunNow, type Scope } from "./scope.js";
 
 const firstEpoch: Epoch = {};
 
@@ -29,18 +30,13 @@ export function enterEpoch(run: Run, entry: Epoch): void {
 
 /** The epoch of what the code of this scope does now. */
 export function epochOf(run: Run, scope: Scope): Epoch {
-  for (let around: Scope | undefined = scope; around?.inLoop; around = around.parent)
-    if (around.begun?.results === run.results) return around.begun.epoch;
-  return run.epoch;
+  return begunNow(run, scope)?.epoch ?? run.epoch;
 }
 
 /** The epoch for a value that depends on it. Workers up to 0.4 would make another one, so they must not get the run. */
 export function useEpoch(run: Run, scope: Scope): number {
   const epoch = drawingEpoch(epochOf(run, scope));
-  if (epoch === 0 || run.usesEpochs) return epoch;
-  run.usesEpochs = true;
-  // No step may begin with the value before that is stored.
-  if (run.data.minRelease !== "0.5") run.unstored.hasOther = true;
+  if (epoch > 0) excludeOlderWorkers(run);
   return epoch;
 }
 

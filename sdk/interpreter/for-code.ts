@@ -6,12 +6,22 @@
 export { comingEntries, isTurnStored, takeTurn, type Delivery, type Turn } from "./agenda.js";
 export { hasBegunAround } from "./begun.js";
 export { notice, type Cancellation } from "./cancellation.js";
+export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
 export { beginSlot, failSlot, putOff } from "./compensation.js";
 export { keepsDates, letsValuesPass } from "./earlier.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
-export { beginIteration, endIteration, endLoop, keepCarry, leaveLoop, resumeLoop, waitOfLoop } from "./loops.js";
+export {
+  beginIteration,
+  callBody,
+  endIteration,
+  endLoop,
+  keepCarry,
+  leaveLoop,
+  resumeLoop,
+  waitOfLoop,
+} from "./loops.js";
 export { beginMap, completeItem, endMap } from "./maps.js";
 export { noteInbox, type Span } from "./notes.js";
 export { isCall, type Named, type Open, type OpenSelect, type OpenStep } from "./open.js";

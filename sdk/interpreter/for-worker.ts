@@ -4,6 +4,7 @@
  * Other folders import the interpreter only through for-code.ts and for-worker.ts.
  */
 export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js";
+export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";
 export { lacksEpochs } from "./epochs.js";
 export { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "./gaps.js";
@@ -27,6 +28,6 @@ export {
   type Ending,
   type Run,
 } from "./run.js";
-export { hasChangesOf, withOlderWays } from "./since.js";
+export { hasChangesOf, hasNewKeys, withOlderWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
 export { takeAborted, type DueStep, type NextAttempt, type StepResult } from "./steps.js";

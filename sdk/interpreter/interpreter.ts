@@ -27,7 +27,7 @@ export type Input =
   // ---- from the worker
   | { readonly kind: "time"; readonly nowMs: number }
   /** The state has so many selects, and so many of them have a result. */
-  | { readonly kind: "handedOut"; readonly selects: number; readonly results: number }
+  | { readonly kind: "handedOut"; readonly selects: number; readonly results: number; readonly skewMs?: number }
   /** Results that the run has already are ignored. */
   | ({ readonly kind: "results" } & Delivery)
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
@@ -65,6 +65,7 @@ export function step(run: Run, input: Input): void {
     case "time":
       return void (run.clockMs = Math.round(input.nowMs));
     case "handedOut":
+      run.skewMs = input.skewMs ?? 0;
       return void Object.assign(run.occupancy, { count: input.selects, delivered: input.results });
     case "results":
       return addResults(run, input);

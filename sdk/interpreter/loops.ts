@@ -6,6 +6,7 @@ import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/na
 import { childTypesIn } from "../../protocol/rewind/children.js";
 import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
+import { enterIteration, timeOf } from "./clock.js";
 import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope, releaseEffects } from "./operations.js";
@@ -46,6 +47,7 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
     ...notes,
     ...vars,
     ...epochOf(run, scope),
+    ...timeOf(run, scope),
     ...(received && { received }),
     ...(lostValues !== undefined && { lostValues }),
     ...(childTypes && { childTypes }),
@@ -57,11 +59,23 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
 
 /** Until the loop ends, only its body may ask for operations of `scope`. */
 export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: LoopFrame; iteration: Scope } {
+  const time = enterIteration(run, scope, op);
   const frame = run.loops.get(op) as LoopFrame;
   scope.loop = op;
   const iteration = newScope(`${op}@${frame.n}`, scope.thread, scope);
-  iteration.begun = { results: run.results, epoch: epochIn(frame) };
+  iteration.begun = { results: run.results, epoch: epochIn(frame), time };
   return { frame, iteration };
+}
+
+/** Calls the body of a loop. Up to its first `await`, the clock of every `p` shows the time of the iteration. */
+export function callBody<T>(run: Run, iteration: Scope, body: () => T): T {
+  const outer = run.entering;
+  run.entering = iteration;
+  try {
+    return body();
+  } finally {
+    run.entering = outer;
+  }
 }
 
 /** Drops all records of an iteration. Promises and processes that `next` knows by their IDs keep their channels. */
@@ -148,7 +162,7 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   const mayContinue = !isCancelled(run) || run.slot !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
   const frame = run.loops.get(op);
-  const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration) };
+  const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   // A retry of a failed loop begins with the same carry.
   const { dropped, spared, values, children } = dropIteration(run, iteration, {

@@ -198,6 +198,7 @@ function rewind(
     move: moveOf(run),
     mayHaveBegun: undefined,
     occupancy: run.occupancy,
+    skewMs: run.skewMs,
     trouble: { ...run.trouble, isTold: run.trouble.isTold || rest.error !== undefined },
   };
   return { kind: "rewind", rewind: { origin, results: run.unstored.results, ...rest } };

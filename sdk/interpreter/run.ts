@@ -27,7 +27,7 @@ import type { Spawn } from "../values/start.js";
 import { Cancellation } from "./cancellation.js";
 import { Journal } from "./journal.js";
 import { OpenOperations, type Open, type OpenStep } from "./open.js";
-import { newScope, type Scope } from "./scope.js";
+import { newScope, type Scope, type TurnTime } from "./scope.js";
 import type { Spill } from "./spill.js";
 import { Takeover, type Left } from "./takeover.js";
 
@@ -45,6 +45,16 @@ export type Phase =
   /** Every further run of this code would meet the error. Nothing may be stored. */
   | { readonly is: "broken"; readonly error: SlctError; readonly outcome: Completion | undefined };
 
+/** See clock.ts. Times of the log, in unix ms. */
+export interface Clock {
+  /** That of the current turn. */
+  readonly turn: TurnTime;
+  /** The latest time that any turn has had. */
+  latestMs: number;
+  /** When the last select has fired. */
+  readonly waitedMs: number;
+}
+
 export interface Run {
   readonly origin: Origin;
   phase: Phase;
@@ -56,8 +66,9 @@ export interface Run {
   readonly agenda: Task[];
   /** Selects with a result that the code is about to get. */
   arrived: ReadonlySet<string>;
-  /** Time of the last result that the code has got. */
-  nowMs: number;
+  clock: Clock;
+  /** The iteration whose body is being called. That code may read the clock of an outer `p`. */
+  entering: Scope | undefined;
   /** How many results the code has got, and the epoch of the last one: see epochs.ts. */
   results: number;
   epoch: Epoch;
@@ -69,8 +80,8 @@ export interface Run {
   isWide: boolean;
   /** See {@link RunningData.minRelease}. */
   needsNewWorker: boolean;
-  /** It has drawn a random number, or made a promise, in a later epoch. */
-  usesEpochs: boolean;
+  /** Its `minRelease` is 0.5. */
+  excludesOlderWorkers: boolean;
   /** See {@link RunningData.aborted}. By operation. */
   readonly aborted: Map<string, AbortedStep>;
   /** The code has begun work after it was told of the interruption of the run. */
@@ -128,9 +139,11 @@ export interface Run {
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
 
-  // ---- only for the timeline: notes.ts
-  /** The clock of the worker when the code last got something. */
+  /** The clock of the worker when the code last got something, and what it lacks to the time of the log. */
   clockMs: number;
+  skewMs: number;
+
+  // ---- only for the timeline: notes.ts
   /** When the code reached its open selects, by operation. */
   readonly since: Map<string, number>;
   readonly maps: Map<string, OpenMap>;
@@ -251,6 +264,7 @@ export interface Origin extends Snapshot {
   /** After a refusal: those of the run before. */
   readonly occupancy?: Occupancy;
   readonly trouble?: Trouble;
+  readonly skewMs?: number;
   /** It notes nothing for its timeline, and its end keeps only what a retry needs. */
   readonly keep?: "timeline" | "result" | undefined;
   /** The name of the worker. */
@@ -347,14 +361,15 @@ export function newRun(origin: Origin): Run {
     unreplayed: undefined,
     agenda: [{ kind: "replay", at: 0 }],
     arrived: new Set(),
-    nowMs: 0,
+    clock: { turn: { now: 0 }, latestMs: 0, waitedMs: 0 },
+    entering: undefined,
     results: 0,
     epoch: {},
     main: newScope("", new Cancellation().newThread()),
     open: new OpenOperations(),
     isWide: false,
     needsNewWorker: data.minRelease !== undefined,
-    usesEpochs: false,
+    excludesOlderWorkers: data.minRelease === "0.5",
     aborted: new Map(data.aborted?.map((step) => [step.op, step])),
     hasCleanedUp: false,
     stopped: new Map(),
@@ -386,6 +401,7 @@ export function newRun(origin: Origin): Run {
     mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
     takeover: new Takeover(left, data.received),
     clockMs: 0,
+    skewMs: origin.skewMs ?? 0,
     since: sinceOf(data),
     names: data.names,
     maps: new Map(),

@@ -5,7 +5,7 @@
  * in the thread that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of an
  * old iteration can be found by their names, and dropped.
  */
-import type { Epoch } from "../../protocol/run.js";
+import type { Epoch, Moment } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import type { Thread } from "./cancellation.js";
 
@@ -26,8 +26,13 @@ export interface Scope {
   isPart?: true;
   /** It numbers the items of a `p.map`. */
   isMap?: true;
-  /** Of an iteration: the number of results that the code had got when it began, and the epoch of that turn. */
-  begun?: { readonly results: number; readonly epoch: Epoch };
+  /** Of an iteration: the number of results that the code had got when it began, and the epoch and the time of that turn. */
+  begun?: { readonly results: number; readonly epoch: Epoch; readonly time: TurnTime };
+}
+
+/** See clock.ts. */
+export interface TurnTime extends Moment {
+  readonly now: number;
 }
 
 /** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */
@@ -40,6 +45,13 @@ export function newScope(path: string, thread: Thread, parent?: Scope): Scope {
 /** From now on `scope` is the body of a `p.scope`. */
 export function beginPart(scope: Scope): void {
   scope.isPart = true;
+}
+
+/** The begin of the innermost iteration around `scope` that has begun in this turn. */
+export function begunNow({ results }: { readonly results: number }, scope: Scope): Scope["begun"] {
+  for (let around: Scope | undefined = scope; around?.inLoop; around = around.parent)
+    if (around.begun?.results === results) return around.begun;
+  return undefined;
 }
 
 export function hasEnded({ ended, parent }: Scope): boolean {

@@ -45,13 +45,17 @@ export function forgetOlderWays(run: Run, loop: string): void {
 export function withOlderWays(probed: Run, data: RunningData): RunningData {
   const { probe, origin } = probed;
   if (probe === undefined || probed.older.length === 0) return data;
-  const { retried, gaps } = origin.data;
-  // A run that has undone its work begins again with another seed.
-  const hasNewKeys = !retried?.isOwed && (retried?.keys === retried?.round || gaps?.at === 0);
   const kept = new Set([...data.journal.map(({ op }) => op), ...Object.keys(data.loops ?? {})]);
   const lastKept = [...probe.asked.keys()].findLastIndex((op) => kept.has(op));
-  const older = probed.older.filter((way) => !hasNewKeys || (probe.older.get(way) ?? Infinity) <= lastKept);
+  const older = probed.older.filter(
+    (way) => !hasNewKeys(origin.data) || (probe.older.get(way) ?? Infinity) <= lastKept,
+  );
   return { ...data, older: older.length > 0 ? older : undefined };
+}
+
+/** Whether the rewind that a worker completes repeats work. A run that has undone its work begins again with another seed. */
+export function hasNewKeys({ retried, gaps }: RunningData): boolean {
+  return !retried?.isOwed && (retried?.keys === retried?.round || gaps?.at === 0);
 }
 
 /** Whether code without the changes of `version` has come to this place, or may have. */

@@ -4,6 +4,7 @@
  */
 import {
   bind,
+  deadlineStart,
   isInPart,
   newScope,
   noteNamed,
@@ -104,7 +105,7 @@ export function processes(scope: Scope, instance: Instance): Processes {
 
   /** Ends the call `op` of a process when its time is over. */
   const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
-    ...cases.at(Math.max(run.nowMs, retried?.at ?? 0) + durationMs(within)),
+    ...cases.at(Math.max(deadlineStart(run, scope), retried?.at ?? 0) + durationMs(within)),
     read: () => {
       bind(run, id, undefined);
       const message = `${name} gave no result within ${within}: does a worker serve it?`;

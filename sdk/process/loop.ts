@@ -3,6 +3,7 @@
  */
 import {
   beginIteration,
+  callBody,
   endIteration,
   endLoop,
   keepCarry,
@@ -36,7 +37,8 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     const { n, carry, none, dates } = frame;
     let next: C | LoopDone<R>;
     try {
-      next = await body(restore(values.visible({ value: structuredClone(carry), none, dates })) as C, iteration);
+      const state = restore(values.visible({ value: structuredClone(carry), none, dates })) as C;
+      next = await callBody(run, iteration, () => body(state, iteration));
     } catch (thrown) {
       endRequests(instance, iteration, { hasThrown: true });
       const error = writeLoopError(thrown);

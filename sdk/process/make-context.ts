@@ -13,6 +13,7 @@ import {
   newScope,
   notice,
   passSpawns,
+  readClock,
   step,
   takesNewWay,
   tell,
@@ -44,7 +45,7 @@ import { running, waiting } from "./waiting.js";
 export function makeContext(scope: Scope, instance: Instance): OwnContext {
   const { run } = instance;
   const p: Omit<OwnContext, "signal"> = {
-    now: () => run.nowMs,
+    now: () => readClock(run, scope),
     ...waiting(scope, instance),
     ...processes(scope, instance),
     ...channels(scope, instance),

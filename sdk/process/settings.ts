@@ -16,7 +16,7 @@ export interface Settings extends Origin {
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
   readonly log: ProcessLog;
-  /** The clock of the worker, for the timeline. The code never sees it. */
+  /** The clock of the worker. The code sees only what the journal notes of it. */
   readonly nowMs: () => number;
   /** How long code may await something that is not an operation, ms. */
   readonly foreignMs: number;

@@ -2,6 +2,7 @@
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
 import {
+  deadlineStart,
   freePlace,
   interruptSelect,
   isCall,
@@ -72,7 +73,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       };
       return alone({ ...cases.after(duration), check }, nothing);
     },
-    deadline: (duration) => alone(cases.at(instance.run.nowMs + durationMs(duration)), nothing),
+    deadline: (duration) => alone(cases.at(deadlineStart(instance.run, scope) + durationMs(duration)), nothing),
     at: (time) => alone(cases.at(time), nothing),
     sleep: async (duration) => void (await select({ slept: cases.after(duration) })),
     async *range(chan) {

@@ -24,6 +24,7 @@ import {
   remedyFor,
   rescueOf,
   sizeWarning,
+  skewOf,
   step,
   takeReady,
   wantsJournals,
@@ -67,6 +68,7 @@ import { hasJournals } from "./journals.js";
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
+  const skewMs = skewOf({ handedOutMs: state.UpdatedAt, ownMs: runtime.clock.now() });
   const data = (await read(runtime.codingFor(holder), state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
@@ -87,7 +89,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   runtime.shareValues(holder, runner);
   // A run without a version has got one now.
   if (data.version === "") holder.subject = subjectOf(state.ID, runner.run.origin.process.version);
-  return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life);
+  return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life, skewMs);
 }
 
 /** Characters of the reason in the error of a lost attempt. */
@@ -131,12 +133,12 @@ class Activation {
     this.#coding = runtime.codingFor(holder, true);
   }
 
-  async run(life: string): Promise<void> {
+  async run(life: string, skewMs: number): Promise<void> {
     const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
     const { Selects, Results, LastDetails } = this.#state;
     const returned = returnedIn(LastDetails);
     const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
-    step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length });
+    step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length, skewMs });
     try {
       const results = await readResults(this.#runtime.codingFor(this.#holder), Results);
       await this.#runner.deliver(results, { isRepeated: attempt > 1 || why !== undefined, why });

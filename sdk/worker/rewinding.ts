@@ -2,7 +2,7 @@
  * Completes a rewind with what only the code can tell: which entries stay, and which cancelled children it still waits for.
  */
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
-import { withOlderWays, type Run } from "../interpreter/for-worker.js";
+import { hasNewKeys, withOlderWays, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
 import type { ResultOut, SelectOut, StateOut } from "../../protocol/answers.js";
 import { readData } from "../../protocol/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
@@ -43,8 +43,11 @@ export async function completeRewind(
   const taken = await readResults(coding, state.Results.filter(isTakenSignal));
   const write = (data: RunningData) => rewritten(withSignals(data, taken, stored), settings.data.journal, coding);
   const outcome = await childrenOf(state, probed, holder, runtime);
-  if ("children" in outcome)
-    return { ...(await write(withoutGaps(probed, outcome.children))), ...resumed(state, stored) };
+  if ("children" in outcome) {
+    const data = withoutGaps(probed, outcome.children);
+    const isNew = hasNewKeys(settings.data) && !settings.process.task;
+    return { ...(await write(isNew ? withTimeOfRepair(data, state.UpdatedAt) : data)), ...resumed(state, stored) };
+  }
   // The run keeps its gaps, so this is repeated. But its journal is settled now, so a reset can name a point there.
   const isSettled = stored.gaps?.at === settings.data.journal.length;
   if ("refusal" in outcome && isSettled) throw outcome.refusal;

@@ -41,7 +41,7 @@ log = _Log(logging.getLogger("slct.workflow"), {})
 
 
 def now() -> datetime:
-    """Returns the time of the run's last event, in UTC. It does not advance while code runs."""
+    """Returns the time of the run's last event, such as the end of a step, in UTC. It stands still while code runs."""
     return _EPOCH + timedelta(milliseconds=branch_for("slct.now").execution.now)
 
 

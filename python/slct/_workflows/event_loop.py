@@ -15,7 +15,7 @@ from contextlib import suppress
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
-from .branches import Branch, Operation, Scope, current
+from .branches import Branch, Operation, Scope, Wire, current
 from .steps import Step
 
 if TYPE_CHECKING:
@@ -208,23 +208,29 @@ class EventLoop(asyncio.AbstractEventLoop):
         return asyncio.Handle(callback, args, self, context)
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
-        timer = _Timer(self.time() + delay, callback, args, self, context)
+        timer = _Timer(self._execution.now / 1000 + delay, callback, args, self, context)
+        return self._set(timer, {"After": _milliseconds(delay)} if delay <= DELAY_MAX else {"Recv": None})
+
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
+        """A time that the code has just computed is a delay, as in `asyncio.timeout`. It starts when a worker gets here."""
+        delay = when - self._execution.now / 1000
+        if self._execution.has_read_clock or delay > DELAY_MAX:
+            return self.call_later(delay, callback, *args, context=context)
+        return self._set(_Timer(when, callback, args, self, context), {"At": _milliseconds(when)})
+
+    def _set(self, timer: _Timer, case: Wire) -> _Timer:
         branch = self._branch()
         place = branch.here()
-        # `call_at` computes the delay from two times since 1970, so it is off by a fraction of a microsecond.
-        case = {"After": math.ceil(round(max(0, delay) * 1000, 2))} if delay <= DELAY_MAX else {"Recv": None}
         operation = timer.operation = branch.expect(branch.issue("select", place, {"Cases": [case]}))
         operation.on_event = lambda: self._fire(timer, operation, place)
         return timer
-
-    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
-        return self.call_later(when - self.time(), callback, *args, context=context)
 
     def _timer_handle_cancelled(self, timer: _Timer) -> None:
         if timer.operation is not None:
             self._execution.drop(timer.operation)
 
     def time(self) -> float:
+        self._execution.has_read_clock = True
         return self._execution.now / 1000
 
     def create_future(self) -> "asyncio.Future[Any]":
@@ -286,6 +292,11 @@ class EventLoop(asyncio.AbstractEventLoop):
         if not self._was_disturbed and not self._execution.root.is_over:
             self._was_disturbed = True
             log.error("Another thread or run has woken %s, which is paused at its next event", self._execution.info.id)
+
+
+def _milliseconds(seconds: float) -> int:
+    """A delay that is the difference of two times since 1970 is off by a fraction of a microsecond."""
+    return math.ceil(round(max(0, seconds) * 1000, 2))
 
 
 async def _awaited(awaitable: Awaitable[T]) -> T:

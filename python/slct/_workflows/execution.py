@@ -54,6 +54,8 @@ class Execution:
         self.is_replay = False
         # In unix milliseconds.
         self.now = 0
+        # The code has asked the event loop for the time since the current event.
+        self.has_read_clock = False
         self.loop: EventLoop = EventLoop(self)  # type: ignore[abstract]
         self.root = Scope(self, None)
         self._main_scope = Scope(self, self.root)
@@ -144,7 +146,8 @@ class Execution:
         return {"Error": write_error(error), "Causes": causes_of(error)}
 
     def _take(self, event: Wire) -> None:
-        self.now = max(self.now, event.get("At") or 0)
+        self.now = event.get("At") or self.now
+        self.has_read_clock = False
         self.epoch = event.get("Epoch") or 0
         self.causes, self.interrupted, self._is_timer = [], [], False
         if "Op" in event:

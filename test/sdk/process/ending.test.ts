@@ -20,7 +20,9 @@ describe("loops", () => {
     await cluster.untilQuiescent();
     const data = await dataOf(id);
     const received = [1, 2].map((Data) => expect.objectContaining({ Chan: "numbers", Data }) as unknown);
-    expect(data.loops).toEqual({ "1": { n: 2, carry: { n: 2, sum: 3 }, t: cluster.time.now(), received } });
+    expect(data.loops).toEqual({
+      "1": { n: 2, carry: { n: 2, sum: 3 }, now: expect.any(Number) as number, t: cluster.time.now(), received },
+    });
     expect(data.journal.map(({ op }) => op)).toEqual(["start"]);
     await cluster.client.send("numbers", 3);
     expect(await result()).toBe(6);

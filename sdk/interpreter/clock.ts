@@ -1,0 +1,100 @@
+/**
+ * The clock of a run. Each turn has one time, which is noted with the entry or the iteration that begins the turn.
+ *
+ * | the turn begins with | `p.now()` is                  | a deadline starts           |
+ * | -------------------- | ----------------------------- | --------------------------- |
+ * | a select             | the time at which it fired    | when a worker gets to it    |
+ * | the end of a step    | the time of that end          | then                        |
+ * | the point of a reset | the time of that repair       | then                        |
+ *
+ * The time of a select must not depend on the worker, because a step can begin with it before anything is stored. Workers up to
+ * 0.4 have noted nothing. Their code has seen the time of the last select, and so does its replay.
+ */
+import { readAs } from "../../protocol/format.js";
+import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../protocol/run.js";
+import { excludeOlderWorkers } from "./earlier.js";
+import type { Clock, Run } from "./run.js";
+import { begunNow, type Scope, type TurnTime } from "./scope.js";
+
+/** A worker that gets a result within this time does not note when it has got it. */
+const promptMsMax = 1000;
+/** A hand-out can be so old when its worker reads it. A larger difference means that the clock of the worker is ahead. */
+const handOutAgeMsMax = 5000;
+
+/** What a worker must add to its own clock to get the time of the log. */
+export function skewOf({ handedOutMs, ownMs }: { readonly handedOutMs: number; readonly ownMs: number }): number {
+  const ageMs = ownMs - handedOutMs;
+  return ageMs >= 0 && ageMs <= handOutAgeMsMax ? 0 : Math.round(-ageMs);
+}
+
+/** The note for an entry that the code gets for the first time. A task has no code that could read the clock. */
+export function newMoment({ clock, clockMs, skewMs, origin }: Run, entry: JournalEntry): Moment {
+  if (origin.process.task) return {};
+  const logMs = origin.process.ignoresEpochs ? 0 : clockMs + skewMs;
+  const firedAt = readAs(entry, "wait")?.firedAt;
+  const now = Math.max(clock.latestMs, firedAt ?? logMs);
+  return { ...(now !== firedAt && { now }), ...(logMs > now + promptMsMax && { seen: logMs }) };
+}
+
+/** The clock after the code has got this entry. */
+export function clockAfter({ latestMs, waitedMs }: Clock, entry: JournalEntry, loops: Run["loops"]): Clock {
+  const waited = Math.max(waitedMs, readAs(entry, "wait")?.firedAt ?? 0);
+  const { now = Math.max(waited, beginOfIterations(entry.op, loops)), seen } = entry;
+  return { turn: seen === undefined ? { now } : { now, seen }, latestMs: Math.max(latestMs, now), waitedMs: waited };
+}
+
+/** A replay lacks the selects of finished iterations. */
+function beginOfIterations(op: string, loops: Run["loops"]): number {
+  let latest = 0;
+  for (const [loop, { now = 0 }] of loops) if (op.startsWith(`${loop}@`)) latest = Math.max(latest, now);
+  return latest;
+}
+
+/** The time of what the code of this scope does now. A replay begins an iteration in the turn of an earlier entry. */
+export function timeOf(run: Run, scope: Scope): TurnTime {
+  return begunNow(run, run.entering ?? scope)?.time ?? run.clock.turn;
+}
+
+/** The time with which the stored iteration of `loop` has begun. Workers up to 0.4 have left only the timeline. */
+export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
+  const frame = run.loops.get(loop) as LoopFrame;
+  const finished = frame.now === undefined ? (run.past?.entries ?? []) : [];
+  const fired = finished.map((entry) => (entry.op.startsWith(`${loop}@`) && readAs(entry, "wait")?.firedAt) || 0);
+  const { now = Math.max(timeOf(run, scope).now, ...fired), seen } = frame;
+  if (frame.now === undefined) run.loops.set(loop, { ...frame, now });
+  run.clock.latestMs = Math.max(run.clock.latestMs, now);
+  return seen === undefined ? { now } : { now, seen };
+}
+
+/** `p.now()`. If a worker of 0.4 would give the code another time, it must not get the run. */
+export function readClock(run: Run, scope: Scope): number {
+  const { now } = timeOf(run, scope);
+  if (now !== run.clock.waitedMs && !run.origin.process.ignoresEpochs) excludeOlderWorkers(run);
+  return now;
+}
+
+/** When a deadline starts that the code of this scope makes now. */
+export function deadlineStart(run: Run, scope: Scope): number {
+  const { now, seen = now } = timeOf(run, scope);
+  return seen;
+}
+
+/**
+ * Moves the turn in which a run continues after a reset to the time of that repair. If the run keeps something that the code has
+ * done in this turn, only its deadlines start again.
+ */
+export function withTimeOfRepair(data: RunningData, nowMs: number): RunningData {
+  const { journal, loops = {} } = data;
+  const at = journal.findLastIndex((entry) => readAs(entry, "wait", "step", "loop"));
+  const last = journal[at];
+  const frames = Object.entries(loops).map(([loop, frame]): [string, LoopFrame] => {
+    const hasEntries = journal.some(({ op }) => op.startsWith(`${loop}@`));
+    const hasLoops = Object.entries(loops).some(([op, { n }]) => op.startsWith(`${loop}@`) && n > 0);
+    return [loop, hasEntries || hasLoops ? frame : { ...frame, now: nowMs, seen: undefined }];
+  });
+  if (last === undefined) return data;
+  const hasLaterIterations = frames.some(([loop, { n }]) => n > 0 && !last.op.startsWith(`${loop}@`));
+  if (hasLaterIterations) return { ...data, loops: Object.fromEntries(frames) };
+  const moved = at === journal.length - 1 ? { now: nowMs, seen: undefined } : { seen: nowMs };
+  return { ...data, journal: journal.with(at, { ...last, ...moved }), loops: Object.fromEntries(frames) };
+}
