@@ -61,7 +61,9 @@ function json(description = "Any JSON; kept as text, given back exactly.") {
 export const bufferMax = 1_000_000;
 
 const name = Type.String();
-const choice = Type.Optional(Type.Unsafe<"random" | "order" | null | undefined>({ enum: ["random", "order", null] }));
+const choice = Type.Optional(
+  Type.Unsafe<"random" | "order" | "timely" | null | undefined>({ enum: ["random", "order", "timely", null] }),
+);
 const instant = (description = "Unix milliseconds, or a date and time with its zone (RFC 3339).") =>
   maybe(["integer", "string"], { description });
 

@@ -5,7 +5,7 @@ import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
 import { features, has, type RefusedFeature } from "../protocol/frozen/features.js";
 import { selectsOf, type Command, type PatchCommand, type PutCommand, type Traits } from "../select/command.js";
-import type { CaseSpec } from "../select/types.js";
+import type { CaseSpec, SelectSpec } from "../select/types.js";
 
 /** @throws SlctError `not_ready` */
 export async function checkFeature(node: Node, feature: RefusedFeature): Promise<void> {
@@ -27,6 +27,8 @@ function refusalOf(feature: RefusedFeature): string {
 export async function checkNewFields(node: Node, command: Command): Promise<void> {
   if (!has(node.clusterVersion, "references") && casesOf(command).some((one) => "ofRun" in one))
     await checkFeature(node, "references");
+  if (!has(node.clusterVersion, "timely") && allSelectsOf(command).some(({ choice }) => choice === "timely"))
+    await checkFeature(node, "timely");
   if (command.kind !== "put" && command.kind !== "patch") return;
   if (isAtomic(command)) await checkFeature(node, "atomicChanges");
   if (hasEndTraits(command) || command.spawn?.some(hasEndTraits)) await checkFeature(node, "endTraits");
@@ -40,10 +42,13 @@ function usesLimits(command: PutCommand | PatchCommand): boolean {
 }
 
 function casesOf(command: Command): readonly CaseSpec[] {
-  if (command.kind === "select") return command.cases;
+  return allSelectsOf(command).flatMap(({ cases }) => cases);
+}
+
+function allSelectsOf(command: Command): readonly Pick<SelectSpec, "cases" | "choice">[] {
+  if (command.kind === "select") return [command];
   if (command.kind !== "put" && command.kind !== "patch") return [];
-  const selects = [...selectsOf(command), ...(command.spawn ?? []).flatMap((one) => one.selects)];
-  return selects.flatMap(({ cases }) => cases);
+  return [...selectsOf(command), ...(command.spawn ?? []).flatMap((one) => one.selects)];
 }
 
 function isAtomic(command: PutCommand | PatchCommand): boolean {

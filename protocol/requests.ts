@@ -72,7 +72,8 @@ export interface RestBody {
 export interface SelectBody {
   readonly ID: string;
   readonly Cases?: readonly CaseBody[] | null | undefined;
-  readonly Choice?: "random" | "order" | null | undefined;
+  /** With `timely`, only the cases that were ready before an overdue timer can win. Responses show it as `random`. */
+  readonly Choice?: "random" | "order" | "timely" | null | undefined;
   /** Only in answers: a select that still carries it was not processed. */
   readonly Result?: unknown;
 }

@@ -244,27 +244,42 @@ export function oldestWaiterMs(txn: ChanTxn, chan: ChanDraft): number | undefine
   return heads.length === 0 ? undefined : Math.min(...heads);
 }
 
-/** A value in a buffer. Its sender `from`: with the feature `history`. */
+/** A value in a buffer. */
 export interface Buffered {
   readonly data?: Raw;
+  /** Its sender, with the feature `history`. */
   readonly from?: string;
+  /** When its sender offered it, with the feature `timely`. */
+  readonly atMs?: number;
 }
 
 /** Adds a value to the buffer. The caller has checked that there is room. */
-export function pushValue(txn: ChanTxn, chan: ChanDraft, data: Raw | undefined, from: string): void {
+export function pushValue(
+  txn: ChanTxn,
+  chan: ChanDraft,
+  data: Raw | undefined,
+  sent: Required<Omit<Buffered, "data">>,
+): void {
   const value = data === undefined ? {} : { data };
-  txn.put(keys.value(chan.id, chan.first + chan.count), txn.has("history") ? Object.assign(value, { from }) : value);
+  if (txn.has("history")) Object.assign(value, { from: sent.from });
+  if (txn.has("timely")) Object.assign(value, { atMs: sent.atMs });
+  txn.put(keys.value(chan.id, chan.first + chan.count), value);
   chan.count += 1;
   txn.values.buffered += 1;
   chan.changed = true;
 }
 
+/** The oldest value in the buffer, which must not be empty. */
+export function oldestValue(txn: ChanTxn, chan: ChanDraft): Buffered {
+  const value = txn.get<Buffered>(keys.value(chan.id, chan.first));
+  invariant(value !== undefined, `no value at ${chan.first} of channel ${chan.id}`);
+  return value;
+}
+
 /** Takes the oldest value out of the buffer, which must not be empty. */
 export function shiftValue(txn: ChanTxn, chan: ChanDraft): Buffered {
-  const key = keys.value(chan.id, chan.first);
-  const value = txn.get<Buffered>(key);
-  invariant(value !== undefined, `no value at ${chan.first} of channel ${chan.id}`);
-  txn.del(key);
+  const value = oldestValue(txn, chan);
+  txn.del(keys.value(chan.id, chan.first));
   chan.first += 1;
   chan.count -= 1;
   txn.values.buffered -= 1;

@@ -3,7 +3,7 @@
  *
  * The log stores them as they are here, so their kinds and property names cannot change.
  */
-import type { Callback, CaseSpec, ChanId, Choice, Closing, Limit, Need, Raw, Ref } from "./types.js";
+import type { Callback, CaseSpec, ChanId, ChoiceSpec, Closing, Limit, Need, Raw, Ref } from "./types.js";
 import type { SelectId, SelectSpec, Settings, StateId } from "./types.js";
 
 export interface MakeSpec {
@@ -186,7 +186,7 @@ export type Command =
       readonly kind: "select";
       readonly route: string;
       readonly cases: readonly CaseSpec[];
-      readonly choice: Choice;
+      readonly choice: ChoiceSpec;
       readonly wait?: { readonly ref: Ref };
     })
   /**

@@ -5,6 +5,7 @@
  */
 
 import { isSameJson } from "./json.js";
+import { storedChoice } from "./timely.js";
 import { settleCase, wholeMs } from "./timer.js";
 import type { Refusal } from "./outcome.js";
 import type { Case, CaseSpec, Raw, Select, SelectId, SelectSpec, Take } from "./types.js";
@@ -144,7 +145,7 @@ function notProcessed(ids: readonly SelectId[]): Refusal {
 
 /** Whether the client sends the select as it wrote it first, or as it was answered. */
 function isUnchanged(select: Select, spec: SelectSpec, nowMs: number): boolean {
-  if (select.choice !== spec.choice || select.cases.length !== spec.cases.length) return false;
+  if (select.choice !== storedChoice(spec.choice) || select.cases.length !== spec.cases.length) return false;
   return select.cases.every((one, at) => {
     const other = spec.cases[at];
     return other !== undefined && isSameCase(one, other, nowMs);

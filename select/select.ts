@@ -7,7 +7,17 @@
  */
 
 import { invariant } from "../protocol/frozen/invariant.js";
-import { enqueue, openChan, pushValue, queueOf, shiftValue, unlink, waiterAt, type ChanDraft } from "./chan.js";
+import {
+  enqueue,
+  oldestValue,
+  openChan,
+  pushValue,
+  queueOf,
+  shiftValue,
+  unlink,
+  waiterAt,
+  type ChanDraft,
+} from "./chan.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
 import { nameOf, note, noteResult, type Met } from "./history.js";
 import { rawOf } from "./json.js";
@@ -15,8 +25,9 @@ import { keys } from "./keys.js";
 import type { Taker } from "./limits/work.js";
 import { pick, shuffled } from "./order.js";
 import { goneValue, noteRead } from "./reference.js";
+import { inTime, storedChoice } from "./timely.js";
 import { arm, disarm, settleCase } from "./timer.js";
-import type { Case, Raw, Result, Select, SelectSpec, StateId, Waiter } from "./types.js";
+import type { Case, ChoiceSpec, Raw, Result, Select, SelectSpec, StateId, Waiter } from "./types.js";
 import type { Txn } from "./txn.js";
 
 type ChanCase = Extract<Case, { op: "recv" | "send" }>;
@@ -37,11 +48,11 @@ export function register(
   spawning?: ReadonlySet<StateId>,
 ): void {
   const cases = spec.cases.map((one) => settleCase(one, txn.nowMs));
-  const select: Select = { id: spec.id, seq: txn.nextSeq(), choice: spec.choice, cases };
+  const select: Select = { id: spec.id, seq: txn.nextSeq(), choice: storedChoice(spec.choice), cases };
   draft.now.selects.push(select);
   const party = { draft, select, parked: false };
   const gone = spec.cases.map((one) => goneValue(txn, draft, one, spawning));
-  const chosen = choose(txn, party, gone);
+  const chosen = choose(txn, party, spec.choice, gone);
   if (chosen === undefined) park(txn, party);
   else if (gone[chosen]) complete(txn, party, chosen, { ok: false, closed: true, data: gone[chosen] });
   else proceed(txn, party, chosen);
@@ -124,19 +135,28 @@ export function fillBuffer(txn: Txn, chan: ChanDraft): boolean {
  * Pass 1 of selectgo: finds the ready case to take, else the default. Undefined: the select has to wait.
  * @param gone by position, the values of the receives whose run is gone. They are ready too
  */
-function choose(txn: Txn, party: Party, gone: readonly (Raw | undefined)[]): number | undefined {
+function choose(txn: Txn, party: Party, choice: ChoiceSpec, gone: readonly (Raw | undefined)[]): number | undefined {
   const { select } = party;
   const ready: number[] = [];
   let fallback: number | undefined;
   for (const [at, one] of select.cases.entries()) {
     if (one.op === "default") fallback ??= at;
     else if (gone[at] || (takesPart(one, txn.nowMs) && isReady(txn, party, one))) {
-      if (select.choice === "order") return at;
+      if (choice === "order") return at;
       ready.push(at);
     }
   }
   if (ready.length < 2) return ready[0] ?? fallback;
-  return ready[pick(ready.length, { seed: txn.seed, index: txn.index, seq: select.seq })];
+  const left = choice === "timely" ? inTime(select.cases, ready, (one) => readySinceMs(txn, party, one)) : ready;
+  return left[pick(left.length, { seed: txn.seed, index: txn.index, seq: select.seq })];
+}
+
+/** When the channel of a ready case became ready. Undefined if no record tells, as for the room in a buffer. */
+function readySinceMs(txn: Txn, party: Party, one: Case): number | undefined {
+  invariant((one.op === "recv" || one.op === "send") && one.chan !== null, "only a case with a channel is asked");
+  const chan = openChan(txn, one.chan);
+  if (one.op === "recv" && chan.count > 0) return oldestValue(txn, chan).atMs;
+  return chan.closed ? chan.closed.atMs : partnerOf(txn, chan, one, party)?.sinceMs;
 }
 
 function takesPart(one: Case, nowMs: number): boolean {
@@ -189,7 +209,7 @@ function sendNow(txn: Txn, party: Party, at: number, { chan, one }: Meeting): vo
   const receiver = partnerOf(txn, chan, one, party);
   complete(txn, party, at, { ok: true, other: receiver && nameOf(receiver.state) });
   if (receiver) completeWaiter(txn, receiver, party, data);
-  else pushValue(txn, chan, data, nameOf(party.draft.id));
+  else pushValue(txn, chan, data, { from: nameOf(party.draft.id), atMs: txn.nowMs });
 }
 
 function receiveNow(txn: Txn, party: Party, at: number, { chan, one }: Meeting): void {
@@ -212,7 +232,7 @@ function refill(txn: Txn, chan: ChanDraft): void {
   const waiter = waiterAt(txn, chan, "send", key);
   const party = partyOf(txn, waiter);
   txn.released += party.select.cases.length;
-  pushValue(txn, chan, dataSent(party, waiter), nameOf(waiter.state));
+  pushValue(txn, chan, dataSent(party, waiter), { from: nameOf(waiter.state), atMs: waiter.sinceMs });
   complete(txn, party, waiter.case, { ok: true, sinceMs: waiter.sinceMs });
 }
 

@@ -98,10 +98,13 @@ export type CaseSpec =
 
 export type Choice = "random" | "order";
 
+/** `timely`, from cluster version 4 on, counts only when the select begins (timely.ts). It is stored as `random`. */
+export type ChoiceSpec = Choice | "timely";
+
 export interface SelectSpec {
   readonly id: SelectId;
   readonly cases: readonly CaseSpec[];
-  readonly choice: Choice;
+  readonly choice: ChoiceSpec;
   /** The request listed this select with its `Result` still on it. */
   readonly carriesResult?: boolean;
 }

@@ -34,6 +34,7 @@ describe("the API", () => {
     takes: ["ops", "PUT /state/a", { Limit: { Count: 1 } }],
     endTraits: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", AtEnd: ["c"] }] }],
     references: ["ops", "POST /select", { Cases: [{ Op: 1, Chan: "a/1/result", OfRun: 0 }] }],
+    timely: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", Selects: [{ ID: "s", Choice: "timely" }] }] }],
   } satisfies Record<RefusedFeature, [token: string, request: string, body: object]>;
 
   test.each(Object.keys(requests) as RefusedFeature[])("refuses %s until the cluster has it", async (feature) => {

@@ -7,7 +7,7 @@
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { MakeSpec } from "../../select/command.js";
-import type { CaseSpec, Choice } from "../../select/types.js";
+import type { CaseSpec, ChoiceSpec } from "../../select/types.js";
 import {
   accepted,
   bodyOf,
@@ -31,7 +31,7 @@ interface PlainSelect {
   /** Scope of its Request-Id: other routes and channels may use the same one. */
   readonly route: string;
   readonly cases: readonly CaseSpec[];
-  readonly choice: Choice;
+  readonly choice: ChoiceSpec;
 }
 
 export async function sendValue(exchange: Exchange): Promise<Reply> {

@@ -193,6 +193,13 @@ export const features = {
     without:
       "A run that waits for another one can get the result of a later run with that ID, or wait for ever for a deleted one.",
   },
+  timely: {
+    since: 4,
+    before: "refuse",
+    fields: ['Choice: "timely"'],
+    refusal: "A select can have the Choice timely",
+    without: "If a workflow finds both a stored value and an overdue deadline, either can win.",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

@@ -261,6 +261,8 @@ export interface Origin extends Snapshot {
   readonly firstSteps?: ReadonlySet<string> | undefined;
   /** All its changes reach the service in one request, as the answer to a callback. */
   readonly hasOneCommit?: boolean;
+  /** The cluster has the choice `timely`. */
+  readonly hasTimely?: boolean;
   /** After a refusal: those of the run before. */
   readonly occupancy?: Occupancy;
   readonly trouble?: Trouble;

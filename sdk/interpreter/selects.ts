@@ -5,7 +5,7 @@
  * come the timers of failed steps, and last the waits for children, whose results are never lost.
  */
 import { wholeSecond } from "../../protocol/failed-steps.js";
-import type { SelectBody } from "../../protocol/requests.js";
+import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import { postponedResults, selectsForLost, waitsForPlace } from "./lost-places.js";
 import type { OpenSelect } from "./open.js";
 import { withPlaceName } from "./places.js";
@@ -94,15 +94,21 @@ function timerSelect({ retries, turns }: Run, ID: string, { time, turn, dueAt }:
   return { ID, Cases: [{ Op: 3, ...(isExact ? time : { At: wholeSecond(dueAt) }) }] };
 }
 
-function bodyOf({ takeover, isWide, open }: Run, select: OpenSelect): SelectBody {
+function bodyOf(run: Run, select: OpenSelect): SelectBody {
+  const body = run.takeover.keepTimers({ ID: select.op, Cases: withPlaceName(select.op, select.cases) });
+  const Choice = choiceOf(run, select, body);
+  return Choice ? Object.assign(body, { Choice }) : body;
+}
+
+function choiceOf({ origin, isWide, open }: Run, select: OpenSelect, { Cases }: SelectBody): SelectBody["Choice"] {
+  if (select.choice === "order" || select.cases.length < 2) return select.choice;
+  if (origin.hasTimely && Cases?.some(mayBeOverdue)) return "timely";
   // A call that has waited in the queue may find both its result and the end of its time.
-  const isLate = isWide && select.cases.length > 1 && open.newCalls.has(select);
-  const Choice = isLate ? "order" : select.choice;
-  return takeover.keepTimers({
-    ID: select.op,
-    Cases: withPlaceName(select.op, select.cases),
-    ...(Choice && { Choice }),
-  });
+  return isWide && open.newCalls.has(select) ? "order" : select.choice;
+}
+
+function mayBeOverdue({ At, After }: CaseBody): boolean {
+  return At !== undefined || (typeof After === "number" && After <= 0);
 }
 
 function first<T>(all: Iterable<T>, count: number): T[] {

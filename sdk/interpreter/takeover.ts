@@ -7,7 +7,8 @@
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
 import { unpackRetries } from "../../protocol/failed-steps.js";
-import type { RunningData } from "../../protocol/run.js";
+import { isInboxOf, ownerOf } from "../../protocol/names.js";
+import { letterOf, type RunningData } from "../../protocol/run.js";
 
 /** Open selects of the code of an earlier version, by ID. */
 export type Left = ReadonlyMap<string, LeftSelect>;
@@ -92,9 +93,10 @@ export class Takeover {
       const samePlace = selects.filter(({ ID }) => ID === left?.next);
       // Another send to the same channel has another value.
       const others = this.#isKeptSend(event) ? selects.filter(({ ID }) => ID === event.Select) : selects;
-      for (const { ID, Cases } of [...samePlace, ...others]) {
+      for (const select of [...samePlace, ...others]) {
+        const { ID, Cases } = select;
         const at = heir(Cases ?? [], event, left?.next === ID ? left : undefined);
-        if (at < 0) continue;
+        if (at < 0 || isLateFor(select, event)) continue;
         this.#events = this.#events.filter((one) => one !== event);
         return { ...event, Select: ID, Case: at };
       }
@@ -123,6 +125,16 @@ export class Takeover {
     });
     return { ...select, Cases };
   }
+}
+
+/** Whether a signal was sent after a deadline of the select. Other values have no time of sending, and count as early. */
+function isLateFor({ Choice, Cases }: SelectBody, event: ResultOut): boolean {
+  const chan = String(event.Chan);
+  const { t } = letterOf(event.Data);
+  if (Choice !== "timely" || typeof t !== "number" || !isInboxOf(ownerOf(chan) ?? "", chan)) return false;
+  // The clock of the sender may be ahead of the log.
+  const sentAt = Math.min(t, event.At);
+  return (Cases ?? []).some(({ At }) => At != null && new Date(At).getTime() < sentAt);
 }
 
 /** The case that takes an event of the old code, or -1. @param left the old select at the same place */

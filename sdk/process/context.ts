@@ -245,7 +245,7 @@ export interface ProcessContext {
   select<C extends Cases>(
     cases: C,
     options?: {
-      /** Which case fires if several are ready: a `random` one (default), or the first in `order`. */
+      /** Which case fires if several are ready: a `random` one that came before any overdue timer (default), or the first in `order`. */
       readonly choice?: "random" | "order";
     },
   ): Promise<Selected<C>>;

@@ -6,6 +6,7 @@ import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { write } from "../values/coding.js";
 import { SlctError, unless } from "../values/errors.js";
+import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
 import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../protocol/run.js";
@@ -86,12 +87,19 @@ export async function settingsFor(
     log: runtime.reports.logOf(subjectOf(state.ID, found.process.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     hasOneCommit: client === undefined,
+    hasTimely: await hasTimely(state, holder),
     hasState: client?.hasState.bind(client),
     repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
     firstSteps: runtime.experience.firstStepsOf(found.process),
     ...originOf(state, found),
     ...runtime.surroundings,
   };
+}
+
+/** Each response tells the cluster version. A worker that a callback has just woken has not had one yet. */
+async function hasTimely({ ID, Callback }: StateOut, { client }: Holder): Promise<boolean> {
+  if (Callback && client && client.clusterVersion === undefined) await client.hasState(ID);
+  return has(client?.clusterVersion ?? firstVersion, "timely");
 }
 
 export function originOf(

@@ -9,18 +9,7 @@
  * answered (times absolute), `carry` with its `Result` still on it.
  */
 import { respell } from "../../tools/sim/model/spelling.js";
-import type {
-  Bound,
-  CaseSpec,
-  ChanId,
-  Choice,
-  Need,
-  Raw,
-  Ref,
-  RunMeant,
-  Select,
-  SelectSpec,
-} from "../../select/types.js";
+import type { Bound, CaseSpec, ChanId, Need, Raw, Ref, RunMeant, Select, SelectSpec } from "../../select/types.js";
 
 /** What a line refers to by name. */
 export interface Names {
@@ -198,7 +187,7 @@ function parseSelect(
     return verb === "carry" ? { ...again, carriesResult: true } : again;
   }
   const id = words.peek().endsWith(":") ? words.next().slice(0, -1) : String(context.position);
-  const choice: Choice = words.take("order") ? "order" : "random";
+  const choice = (["order", "timely"] as const).find((word) => words.take(word)) ?? "random";
   const cases: CaseSpec[] = [];
   if (!words.take("nothing")) {
     do cases.push(parseCase(words, names));

@@ -11,7 +11,7 @@ import { forgetFailures, hasEnded, resume } from "./ends.js";
 import { endLease } from "./leases.js";
 import { placesOf, releaseNamed } from "./places.js";
 import { freeForRun, goneValue, refer } from "./references.js";
-import { objectTo, settle, type Objections } from "./rules.js";
+import { objectTo, settle, storedChoice, type Objections } from "./rules.js";
 import { deliver, explainsRefusal, inheritanceOf, meetsConditions, reopen } from "./starts.js";
 import { accept, canon, putOf, type Verdict } from "./verdict.js";
 import { demand } from "./model-error.js";
@@ -54,7 +54,7 @@ export function registerAll(
 ): void {
   for (const spec of specs) {
     const cases = spec.cases.map((one) => settle(one, world.nowMs));
-    const select = { id: spec.id, choice: spec.choice, cases };
+    const select = { id: spec.id, choice: storedChoice(spec), cases };
     state.selects.push(select);
     const gone = spec.cases.map((one) => goneValue(world, state, one, spawning));
     world.register(state, select, gone);

@@ -22,6 +22,11 @@ export function settle(spec: CaseSpec, nowMs: number): Case {
     : { op: "time", form: spec.form, deadlineMs: (spec as { readonly deadlineMs: number }).deadlineMs };
 }
 
+/** The model allows every ready case for `timely`, because it only narrows the random choice. */
+export function storedChoice({ choice }: Pick<SelectSpec, "choice">): ModelSelect["choice"] {
+  return choice === "order" ? "order" : "random";
+}
+
 function sameCase(one: Case, spec: CaseSpec | undefined): boolean {
   if (one.op !== spec?.op) return false;
   if (one.op === "time" && spec.op === "time") {
@@ -38,7 +43,7 @@ function sameCase(one: Case, spec: CaseSpec | undefined): boolean {
 
 export function unchanged(select: ModelSelect, spec: SelectSpec): boolean {
   const equal = select.cases.every((one, at) => sameCase(one, spec.cases[at]));
-  return equal && select.cases.length === spec.cases.length && select.choice === spec.choice;
+  return equal && select.cases.length === spec.cases.length && select.choice === storedChoice(spec);
 }
 
 function objectToShape(specs: readonly SelectSpec[], objections: Objections): void {
