@@ -44,7 +44,7 @@ export interface RunningData extends StoredInput, RunNotes {
    * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
    */
   readonly minRelease?: MinRelease | undefined;
-  /** Only clients of 0.4.0 write it. */
+  /** A new epoch notes here the keys of the tasks that it keeps. Clients of 0.4.0 also note those of other children. */
   readonly childKeys?: ChildKeys | undefined;
   /**
    * The commit was a portion of what the code did in one turn, so a replay does more than the journal has. `selects` are the

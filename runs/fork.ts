@@ -6,7 +6,7 @@ import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { factsOf, writeRun } from "../protocol/format.js";
 import { namespaceOf } from "../protocol/frozen/names.js";
 import { typeOf } from "../protocol/names.js";
-import { forkedData, promiseWarnings, renamed } from "../protocol/rewind/fork.js";
+import { forkedData, forkWarnings, renamed } from "../protocol/rewind/fork.js";
 import type { Rewind } from "../protocol/rewind/rewind.js";
 import { risksOf } from "../protocol/rewind/risks.js";
 import type { JournalEntry, RunningData, StoredData } from "../protocol/run.js";
@@ -66,7 +66,7 @@ export async function fork(
     const plan = await sketchRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
     const { data } = await checkedFork(service, plan, made, options);
     await store(service, seen, { ...made, data, exists: known !== undefined }, options);
-    return { id: made.id, isCreated: true, warnings: promiseWarnings(plan, made.id) };
+    return { id: made.id, isCreated: true, warnings: forkWarnings(plan, made.id) };
   });
 }
 
@@ -131,7 +131,7 @@ async function checkedFork(
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
   checkRisks(service, [...risksOf(plan), ...(await risksOfSpent(service, plan))], options, report);
-  for (const warning of promiseWarnings(plan, id)) warn(report, warning);
+  for (const warning of forkWarnings(plan, id)) warn(report, warning);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
   addRun(report, plan, { resumed: new Map(), dropped, deleted: [], values: undefined });

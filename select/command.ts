@@ -89,7 +89,7 @@ export interface SpawnSpec extends Traits {
   readonly vars?: Raw;
   readonly callback?: Callback;
   readonly own?: readonly ChanId[];
-  /** It is a run whose result the parent may want, also if it exists already (reference.ts). From cluster version 4 on. */
+  /** The parent gets a reference to the result of this run, even if the run exists already: see reference.ts. It needs cluster version 4. */
   readonly isAwaited?: true;
   readonly selects: readonly SelectSpec[];
 }

@@ -104,13 +104,16 @@ export function fateOf(child: Child, seen: Seen, data: RunningData | undefined):
   return { is: data.journal.some(({ op }) => op === startSelect) ? "continues" : "again" };
 }
 
-/** A task compensates nothing, and may have no worker that ends it. Only a step with one attempt must not run twice at once. */
+/**
+ * A task compensates nothing, and may have no worker that ends it. So its caller waits only for one that no new task can replace,
+ * and for a step with one attempt, which must not run twice at once.
+ */
 function fateOfOpen(seen: Seen): Fate {
   const { run, status } = seen;
   if (!isInterrupted(seen)) return { is: "stays" };
   if (!run?.task) return { is: "ending" };
-  const hasBegun = status === "running" || run.ended !== undefined;
-  return { is: hasBegun && taskOf(run)?.retry?.attempts === 1 ? "ending" : "again" };
+  const isInOnlyAttempt = status === "running" && taskOf(run)?.retry?.attempts === 1;
+  return { is: isInOnlyAttempt || hasOwnPast(run) ? "ending" : "again" };
 }
 
 /** Of a child that no longer exists. @param error what its caller has got, if it has */
@@ -134,6 +137,12 @@ export function isLaterRun({ state, run }: Seen, parent: string, beforeMs: numbe
 }
 
 export const laterRun = refused("it is gone, and a later run has its ID. Delete that run first");
+
+/** A fork has the starts of the children of its original, and must not let those continue. */
+export function fateInFork(child: Child, { run }: Seen, parent: string, fate: Fate): Fate {
+  const isForeign = child.op !== undefined && !child.isNamed && (run?.parent ?? parent) !== parent;
+  return isForeign && fate.is === "continues" ? refused(`it belongs to ${run?.parent}`) : fate;
+}
 
 /** The run is open, but it was cancelled, its time is over, or it only finishes its compensations. */
 export function isInterrupted({ state, run }: Seen): boolean {
@@ -162,5 +171,6 @@ export function isWithObject({ done }: Seen, data: RunningData | undefined): boo
 /** A new task would lack the keys of this one, the token that it has handed out, its settled step, or the record that its only attempt has begun. */
 function hasOwnPast({ retried, journal = [], ended = [], aborted = [] }: StoredData): boolean {
   const isPending = journal.some((entry) => readAs(entry, "step")?.result);
-  return Boolean(retried?.keys) || isPending || ended.length > 0 || aborted.some(({ once }) => once);
+  // An earlier retry may have removed the step that has handed out the token.
+  return retried !== undefined || isPending || ended.length > 0 || aborted.some(({ once }) => once);
 }

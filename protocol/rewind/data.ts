@@ -2,12 +2,15 @@
  * The data with which a run continues after a rewind. A worker completes it: sdk/interpreter/gaps.ts.
  */
 import type { ResultOut } from "../answers.js";
+import { keyName } from "../attempts.js";
 import { factsOf, readAs, withFacts } from "../format.js";
 import { present } from "../frozen/present.js";
 import { nameIn } from "../operation.js";
-import { startSelect, type Gaps, type Retried, type RunningData, type StoredData } from "../run.js";
+import { childKeySeed } from "../random.js";
+import { startSelect, type Gaps, type JournalEntry, type Retried, type RunningData, type StoredData } from "../run.js";
 import { shortError } from "../shorten.js";
 import { withVoids } from "../streams.js";
+import { unfinishedIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
 import { hasFinishedUndoing, isWork, keepsUndoneWork } from "./risks.js";
@@ -42,6 +45,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   return {
     ...withFacts(kept as unknown as RunningData, { isExtended: true }),
     ...(startsOver && { seed: outside.newSeed() }),
+    ...(way === "repeat" && keysOfTasks(plan)),
     ...(way === "compensate" && { minRelease: old.minRelease ?? "0.4" }),
     ...(needsNewWorker && { minRelease: "0.5" }),
     ...(journal.length === 0 && { older: undefined }),
@@ -57,6 +61,15 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     retried,
     gaps: { at, ...outside.gaps, ...(plan.request.dropsSignals && { dropsSignals: true }) },
   };
+}
+
+/** A task whose start stays may have to start again, now or after a later failure. It must not get the keys of the new epoch then. */
+function keysOfTasks({ data, journal }: Rewind): Pick<RunningData, "childKeys" | "minRelease"> {
+  const tasks = new Set(unfinishedIn(data.seed, journal).flatMap(({ op, isTask }) => (isTask ? op : [])));
+  const keysOf = (start: JournalEntry) =>
+    data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, start), data.retried?.keys) };
+  const keys = journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
+  return keys.length > 0 ? { childKeys: Object.fromEntries(keys), minRelease: data.minRelease ?? "0.4" } : {};
 }
 
 /** The timeline shows it in place of the failure that a retry removes. */

@@ -9,12 +9,12 @@ import { resultOwner } from "../frozen/names.js";
 import { present } from "../frozen/present.js";
 import { isPrivateTo, ownerOf, promiseOpIn, typeOf } from "../names.js";
 import { labelOf, labelOfBodies, parseLabel, type CaseShape } from "../operation.js";
-import type { JournalEntry, RunningData } from "../run.js";
+import type { JournalEntry, PastEntry, RunningData } from "../run.js";
 import { timeInKey } from "../schedule-keys.js";
 import { isSpillEntry } from "../spill.js";
 import { withTimeoutOfDefinition } from "./data.js";
 import type { Rewind } from "./rewind.js";
-import { isWork } from "./risks.js";
+import { cutShortText, isWork } from "./risks.js";
 import { withFailedIterations } from "./values.js";
 
 export interface Fork {
@@ -30,14 +30,13 @@ export interface Fork {
 }
 
 /** @returns the data of the new run, or why there can be none */
-export function forkedData(
-  { seen, data: old, journal, loops, open, request: { from } }: Rewind,
-  fork: Fork,
-): RunningData | string {
+export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
+  const { seen, data: old, journal, loops, open } = plan;
+  const { from } = plan.request;
   const { state, ownId } = seen;
   const { version = old.version, request, nowMs, random } = fork;
   const kept = journal.filter((entry) => !isSpillEntry(entry));
-  const obstacle = obstacleIn(kept, [...old.journal, ...open], ownId);
+  const obstacle = obstacleIn(kept, [...old.journal, ...open, ...waitsLeftLater(plan)], ownId);
   if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
   const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs, timeoutFrom } = old;
   // Its epoch is later than those of the entries that it copies.
@@ -70,9 +69,16 @@ export function forkedData(
     retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
     ...(hasLoops && { loops }),
     // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
-    ...((hasLoops || isMoved || optional.older) && { gaps }),
+    ...((hasLoops || kept.length > 0) && { gaps }),
   };
   return fork.hasDefinitions ? withTimeoutOfDefinition(data, version !== old.version) : data;
+}
+
+/** @param forkId with its namespace */
+export function forkWarnings(plan: Rewind, forkId: string): string[] {
+  const { seen, hasCompensated } = plan;
+  const isCutShort = hasCompensated && seen.status === "terminated";
+  return [...(isCutShort ? [cutShortText(seen.state.ID)] : []), ...promiseWarnings(plan, forkId)];
 }
 
 /** Promises that one answer names. */
@@ -83,7 +89,7 @@ const promiseWarningsMax = 10;
  * That is no refusal, because the code can also show the ID in its variables.
  * @param forkId with its namespace
  */
-export function promiseWarnings({ seen, journal, removed, open, loops }: Rewind, forkId: string): string[] {
+function promiseWarnings({ seen, journal, removed, open, loops }: Rewind, forkId: string): string[] {
   const settled = new Set(journal.map(closedChannelOf));
   const waits = [...withFailedIterations(removed), ...open];
   const awaited = new Set(waits.flatMap(({ is }) => casesIn(is).map(({ Chan }) => String(Chan))));
@@ -107,9 +113,32 @@ function comesAfter(op: string, earlier: string): boolean {
   return op.startsWith(scope) && Number.parseInt(op.slice(scope.length)) > Number(earlier.slice(scope.length));
 }
 
+/** The waits that were open at the point, and have no entries because a failure or a cancellation has ended them. */
+function waitsLeftLater({ data, journal, removed: [point] }: Rewind): PastEntry[] {
+  if (point?.t === undefined) return [];
+  const beganMs = point.t;
+  const endOf = ({ t = 0, ms = 0 }: PastEntry) => t + ms;
+  const recent = journal.filter((entry) => readAs(entry, "wait", "step", "loop") && endOf(entry) >= beganMs);
+  // The times do not order what has happened during the step. But a branch that has given up a wait has an entry for the reason.
+  const wasGivenUp = (wait: PastEntry) => {
+    const branch = branchBeside(wait.op, point.op);
+    return endOf(wait) <= endOf(point) && recent.some(({ op }) => `${op}.`.startsWith(`${branch}.`));
+  };
+  const left = data.past?.entries.filter((entry) => readAs(entry, "left")) ?? [];
+  return left.filter((wait) => endOf(wait) >= beganMs && !wasGivenUp(wait));
+}
+
+/** The largest scope that has `op` and does not have `other`, or else `op` itself. */
+function branchBeside(op: string, other: string): string {
+  const parts = op.split(".");
+  const otherParts = other.split(".");
+  const firstDifference = parts.findIndex((part, at) => part !== otherParts[at]);
+  return parts.slice(0, firstDifference + 1).join(".");
+}
+
 /** What the fork would need of the original, and cannot share with it. */
-function obstacleIn(kept: readonly JournalEntry[], all: readonly JournalEntry[], id: string): string | undefined {
-  const awaited = (entries: readonly JournalEntry[]) =>
+function obstacleIn(kept: readonly JournalEntry[], all: readonly PastEntry[], id: string): string | undefined {
+  const awaited = (entries: readonly PastEntry[]) =>
     new Set(entries.flatMap(({ is }) => casesIn(is).flatMap(({ Chan }) => resultOwner(Chan) ?? [])));
   const [ended, needed] = [new Set(kept.flatMap(childEndedBy)), awaited(all)];
   const started = kept.flatMap(({ is, child }) => {

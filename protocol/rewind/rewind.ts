@@ -98,12 +98,16 @@ function toFailure({ done, status }: Seen, data: RunningData, { dropsSignals }: 
   const error = done && "error" in done.result ? done.result.error : undefined;
   const hasNoFailure = status === "terminated" && !data.journal.some(({ op }) => op === marks.failed);
   const rollback = rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
-  if (data.task && status !== "failed" && taskOf(data)?.retry?.attempts !== 1) return toAttempt(rollback);
+  if (data.task && (status === "failed" || taskOf(data)?.retry?.attempts !== 1)) return toAttempt(rollback);
   return dropsSignals && rollback.removed.every(({ op }) => op === marks.failed) ? toLastValue(rollback) : rollback;
 }
 
-/** An activity that was cancelled while it awaited its completion executes again, with the same key and the same token. */
+/**
+ * An activity that has ended while it awaited its completion executes again, with the same key and the same token. So its time
+ * limits begin again too. One that has got its completion only checks that value again.
+ */
 function toAttempt(rollback: Rollback): Rollback {
+  if (rollback.journal.some((entry) => readAs(entry, "loop")?.result)) return rollback;
   const at = rollback.journal.findIndex((entry) => readAs(entry, "step")?.result);
   return withoutEntry(rollback, at);
 }

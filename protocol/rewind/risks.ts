@@ -21,7 +21,8 @@ export interface Risk {
 
 /** @param lostValues how many of the values that the run has received cannot return */
 export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
-  const found = [secondRetry, finalDebt, undoneWork, cleanup, abortedOnce, largeIteration].map((one) => one(plan));
+  const checks = [secondRetry, finalDebt, undoneWork, unfinishedUndoing, cleanup, abortedOnce, largeIteration];
+  const found = checks.map((one) => one(plan));
   return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
 }
 
@@ -61,6 +62,23 @@ function undoneWork(plan: Rewind): Risk | undefined {
     why: `${ID} has compensated its work, so the results of earlier steps that it keeps may be undone.${twice}`,
     advice: 'Go back to its first step, or to "start".',
   };
+}
+
+/** A fork leaves its original as it is, so it only warns of this. */
+function unfinishedUndoing(plan: Rewind): Risk | undefined {
+  const { seen, request, way, hasCompensated } = plan;
+  if (way !== "repeat" || request.verb === "fork" || !hasCompensated || hasFinishedUndoing(plan)) return undefined;
+  if (seen.done) return { kind: "debt", why: cutShortText(seen.state.ID), advice: "Undo its work by hand first." };
+  return {
+    kind: "debt",
+    why: `${seen.state.ID} has not finished its compensations. They would be abandoned, and its work would happen again.`,
+    advice:
+      'Wait for its end. A retry with "now" tries a compensation in backoff at once, or you can settle that step.',
+  };
+}
+
+export function cutShortText(id: string): string {
+  return `${id} was terminated before its compensations had finished, so its work may not be undone.`;
 }
 
 /**

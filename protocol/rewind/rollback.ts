@@ -8,7 +8,7 @@ import { readAs, isOperation, closedChannelOf, errorOf } from "../format.js";
 import { typeOf } from "../names.js";
 import { labelOf } from "../operation.js";
 import { cancelSelect } from "../frozen/names.js";
-import { marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "../run.js";
+import { marks, startSelect, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "../run.js";
 
 export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */
@@ -115,7 +115,8 @@ function first(entries: readonly JournalEntry[], from: string | true): number {
   const isTask = ({ is, activity }: JournalEntry) => activity !== undefined && `${is}.${activity}` === labels[1];
   const named = entries.findIndex((entry) => labels.includes(entry.is) || isTask(entry));
   if (named < 0 && from === endOp) return before(entries, marks.failed).length;
-  return named < 0 && isOperation(from) ? entries.findIndex(({ op }) => op === from) : named;
+  if (named >= 0 || from === startSelect) return named;
+  return entries.findIndex(({ op, activity }) => (isOperation(from) ? op : activity) === from);
 }
 
 function markIn(entries: readonly JournalEntry[], op: string): MarkEntry | undefined {

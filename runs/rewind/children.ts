@@ -6,7 +6,7 @@ import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { labelOf, onlyReceive, parseLabel } from "../../protocol/operation.js";
 import { fateOf, fateOfDeleted, hasTakeIn, isAwaitedIn, isLaterRun, laterRun } from "../../protocol/rewind/children.js";
-import { unfinishedIn, type Child, type Fate } from "../../protocol/rewind/children.js";
+import { fateInFork, unfinishedIn, type Child, type Fate } from "../../protocol/rewind/children.js";
 import type { Rewind } from "../../protocol/rewind/rewind.js";
 import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../protocol/run.js";
 import type { Seen } from "../../protocol/summary.js";
@@ -126,7 +126,7 @@ export async function lookAt(
   // The journal of a failed run does not change its fate.
   const fate = fateOf(child, seen, done && !done.run ? await journalOf(service, seen) : undefined);
   const wasCalledOff = done ? isCalledOff(done.result) : run?.retried?.isOwed === true;
-  return { fate, status, wasCalledOff, endedMs: done && state.UpdatedAt };
+  return { fate: fateInFork(child, seen, ownId, fate), status, wasCalledOff, endedMs: done && state.UpdatedAt };
 }
 
 /** The run with the outline of its journal, if it has kept that. */

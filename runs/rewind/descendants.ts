@@ -53,6 +53,23 @@ export async function repeatedDebtors(service: Service, plan: Rewind): Promise<s
   return repeated;
 }
 
+/** The ID of a run at any depth below this one that owes a compensation or finishes one, with its namespace. */
+export async function debtorBelow(service: Service, top: Seen): Promise<string | undefined> {
+  const query = { prefix: top.space, label: [owedLabel] };
+  const debtors = await search(service, top, query, ({ ownId, run }) => run?.parent && ownId);
+  // A run that was seen before does not lead to the top. This also ends a circle of parents.
+  const visited = new Set([top.ownId]);
+  for (const debtor of debtors) {
+    for (let id: string | undefined = debtor; id !== undefined && !visited.has(id);) {
+      visited.add(id);
+      const seen = await seeOther(service, top.space + id);
+      if (seen && isChildOf(top, seen)) return top.space + debtor;
+      id = seen?.run?.parent;
+    }
+  }
+  return undefined;
+}
+
 export function mayRepeatRuns(plan: Rewind): boolean {
   return droppedStarts(plan).length + repeatedLoops(plan).size + droppedLoops(plan).size > 0;
 }
@@ -124,11 +141,15 @@ export class Descendants {
   }
 
   #see(id: string): Promise<Seen | undefined> {
-    return apart(this.#service, async (own) => {
-      const state = await stateOf(own, this.#plan.seen.space + id).catch(unless("forbidden", "bad_id"));
-      return state && seeIfReadable(own, state);
-    });
+    return seeOther(this.#service, this.#plan.seen.space + id);
   }
+}
+
+function seeOther(service: Service, id: string): Promise<Seen | undefined> {
+  return apart(service, async (own) => {
+    const state = await stateOf(own, id).catch(unless("forbidden", "bad_id"));
+    return state && seeIfReadable(own, state);
+  });
 }
 
 /** Other programs may have codecs that this client lacks. */

@@ -106,7 +106,7 @@ async function check(service: Service, plan: Rewind, order: Order, report: Repor
 export async function checkChild(
   service: Service,
   order: Order,
-  { fate, status }: Pick<KeptChild, "fate" | "status">,
+  { fate, status, isTask }: Pick<KeptChild, "fate" | "status" | "isTask">,
   report: Report,
 ): Promise<AgainOut["Keys"]> {
   const id = childIdIn(order);
@@ -114,7 +114,7 @@ export async function checkChild(
     throw service.error("bad_request", `The child ${id} cannot continue, because ${fate.why}. ${backToCall(order)}`);
   if (fate.is === "ending") {
     warn(report, `${id} has been cancelled, and has not ended. Its caller waits for that, and then lets it continue.`);
-    return "new";
+    return isTask ? "same" : "new";
   }
   // The steps of a handler have keys of their own for each message.
   if (fate.is !== "continues") return isMessage(id) && status !== "cancelled" ? "new" : "same";

@@ -6,7 +6,7 @@ import { rejection } from "../../protocol/ask.js";
 import { journalChange, writeRun } from "../../protocol/format.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { withMark } from "../../protocol/labels.js";
-import { ownChannels, permitChannel } from "../../protocol/names.js";
+import { endChannel, ownChannels, permitChannel } from "../../protocol/names.js";
 import { channelPath } from "../../protocol/paths.js";
 import type { NewRepair } from "../../protocol/repair.js";
 import type { CloseItem, PatchBody } from "../../protocol/requests.js";
@@ -55,6 +55,8 @@ export async function writeRewind(service: Service, plan: Rewind, change: Change
       space + permitChannel(ownId, plan.data),
       ...promises,
       ...ownChannels(state.ID),
+      // The tasks that continue listen there again.
+      ...(isAtomic && plan.seen.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
     ],
     ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }),

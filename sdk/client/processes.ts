@@ -141,11 +141,12 @@ function starts(access: Access) {
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
       const spawn = newSpawn(process, id, data, Object.assign({}, options, { headers }));
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
-      const write = ifEnded === "restart" ? restart : create;
       const created = await sending(`the input of ${id}`, data.input, async () => {
         const coding = codingOf(access, limits);
         const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
-        return write(serviceOf(access, limits), id, Object.assign({}, state, { Spawn: others }));
+        const service = serviceOf(access, limits);
+        const body = Object.assign({}, state, { Spawn: others });
+        return ifEnded === "restart" ? restart(service, id, body, access.warn) : create(service, id, body);
       });
       if (!created && request !== undefined) await checkRequest(id, request);
       return { id, created };

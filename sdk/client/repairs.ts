@@ -107,6 +107,9 @@ export async function repairOf(access: Access, options: RepairOptions): Promise<
 function completionOf(outcome: Settlement): Completion {
   const given = Object(outcome) as Settlement;
   const { value, error } = given;
+  const option = ["dryRun", "force", "reason", "requestId"].find((name) => name in given);
+  if (option !== undefined)
+    throw new SlctError("bad_request", `client.settle: \`${option}\` belongs in the options, which follow the outcome`);
   if (error === undefined && "value" in given) return store(value, "the value of a step");
   if (error === undefined || value !== undefined)
     throw new SlctError("bad_request", "client.settle: needs either `{ value }` or `{ error }`");

@@ -15,6 +15,7 @@ import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { applyToInput, checkInput, checkResult } from "../process/accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
+import type { OwnContext } from "../process/instance.js";
 import { isLimited, limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
 import { activityKinds } from "../process/options.js";
 import { taskVersion, type TaskInput } from "../../protocol/run.js";
@@ -234,7 +235,9 @@ const theResult: Checked = { what: "a value of channel result", details: { Chan:
 
 /** Waits until the activity is completed from outside, or exceeds one of its limits. */
 function settled(p: ProcessContext, promise: Awaiting<Json>, { activity, timeout, heartbeat }: Task): Promise<Json> {
-  const endAt = !isLimit(timeout) ? undefined : p.now() + durationMs(timeout);
+  // A step does not move the time of the code, so after a retry that is still the time of the first start.
+  const beganMs = Math.max(p.now(), (p as OwnContext).instance.run.data.retried?.at ?? 0);
+  const endAt = !isLimit(timeout) ? undefined : beganMs + durationMs(timeout);
   return p.loop<Json, Json>(null, async (said, inner) => {
     const event = await inner.select({
       end: promise,

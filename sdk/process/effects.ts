@@ -61,8 +61,10 @@ function begin<Input, Output>(
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? childKey(seed, op, round), before);
   const is = labelOf({ kind: "spawn", name: process.name });
+  // A rewind notes the keys of a task without knowing whether the code gives its own.
+  const ownKeys = "activity" in process ? keys : undefined;
   const keysOf = (op: string) =>
-    childKeys?.[op]?.seed ?? keys ?? childKeySeed(seed, keyName(run.data, { op, is }), retried?.keys);
+    ownKeys ?? childKeys?.[op]?.seed ?? keys ?? childKeySeed(seed, keyName(run.data, { op, is }), retried?.keys);
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.

@@ -203,3 +203,41 @@ test.for([
   const { Again } = await client.previewRetry(id, { force: true });
   expect([refusal, Again]).toMatchObject([row.refusal, [{ Kind: "loop", Keys: "same" }]]);
 });
+
+describe("a run whose compensation is in backoff", () => {
+  const unreachable = () => Promise.reject(new Error("the bank does not answer"));
+  const compensating = ordering((p) => p.step("refund", unreachable, { retry: { first: "1 day", max: "1 day" } }));
+
+  test.for([false, true])("is reset only by force. It is terminated: %s", async (isTerminated) => {
+    await begin(compensating);
+    if (isTerminated) await client.terminate(id);
+    await expect(client.reset(id, "charge")).rejects.toThrow(/its compensations.*"force"/);
+    await repair(() => client.reset(id, "charge", { force: true }));
+    expect(did).toEqual(["charge", "pack", "charge", "pack", "ship"]);
+  });
+
+  test("causes a warning in a fork and a restart after its termination", async () => {
+    await begin(compensating);
+    await client.terminate(id);
+    const warnings = [...((await client.previewFork(id)).Warnings ?? [])];
+    const restarter = cluster.newClient({ onWarning: (text) => warnings.push(text) });
+    await restarter.start("main", null, { id: "1", ifEnded: "restart" });
+    const warning: unknown = expect.stringContaining("terminated before its compensations had finished");
+    expect(warnings).toEqual([warning, warning]);
+  });
+});
+
+test("a restart is refused until a run below has finished its compensation", async () => {
+  const leaf = workflow(
+    "leaf",
+    { version: 1 },
+    ordering((p) => fragile(p, "refund")),
+  );
+  const child = workflow("child", { version: 1 }, (p) => p.call(leaf, null));
+  const restart = () => client.start("main", null, { id: "1", ifEnded: "restart" });
+  await begin((p) => p.call(child, null), { workflows: [child, leaf] });
+  await expect(restart()).rejects.toThrow("would repeat the work of leaf/");
+  await repair(() => client.retry(id));
+  await repair(restart);
+  expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
+});

@@ -124,6 +124,14 @@ describe("going back", () => {
     ["ship", oldWay],
   ] as const;
 
+  test.for(points)("a fork of a run that has not moved from %s ends with %s", async ([from, way]) => {
+    failing = "ship";
+    await begin(v1, "3h");
+    failing = undefined;
+    await cluster.client.fork("order/1", { id: "2", from });
+    expect(await end(v2, "order/2")).toBe(way);
+  });
+
   test.for(points)("a fork or a retry of a moved run from %s ends with %s", async ([from, way]) => {
     failing = "ship";
     await begin(v1, "90m");
