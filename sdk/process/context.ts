@@ -360,7 +360,7 @@ export interface ProcessContext {
     body: (carry: Carry, p: LoopContext) => PromiseLike<Carry | LoopDone<R>>,
   ): Promise<R>;
 
-  /** The time of the last event that the run has received, in unix ms. It does not advance while code executes. */
+  /** The time of the run's last event, such as the end of a step, in unix ms. It stands still while code executes. */
   now(): number;
   /** A random number in [0, 1), which is the same in each replay. */
   random(): number;
