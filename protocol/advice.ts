@@ -51,7 +51,14 @@ const hints: Readonly<Record<RunProblemOut["Code"], string>> = {
 };
 
 export function hintOf({ run }: Situation): string | undefined {
-  return run?.Problem && hints[run.Problem.Code];
+  if (run?.Problem === undefined) return undefined;
+  if (isExhausted(run.Problem)) return "A resume gives the step all its attempts again, with the same idempotency key.";
+  return hints[run.Problem.Code];
+}
+
+/** The retry policy of a step has paused the run. */
+function isExhausted({ Code, Op }: RunProblemOut): boolean {
+  return Code === "out_of_attempts" && Op !== undefined;
 }
 
 /** For the problem of the run, or else for that of the first run that blocks it. */
@@ -64,7 +71,7 @@ export function repairsOf(situation: Situation): RepairAdvice[] {
   } = run;
   if (Code === "no_version" && !run.Activity && run.CodeVersion) return [{ kind: "changeVersion", id }];
   if (Code === "code_changed" && Op !== undefined) return [{ kind: "reset", id, step: Op }];
-  if (Code !== "retrying" || Op === undefined) return [];
+  if ((Code !== "retrying" && Code !== "out_of_attempts") || Op === undefined) return [];
   const settle: RepairAdvice = { kind: "settle", id, step: stepAt(run, Op) };
   return NextAt === undefined ? [settle] : [{ kind: "tryNow", id }, settle];
 }

@@ -13,6 +13,8 @@ export interface Backoff {
   readonly firstMs?: number | undefined;
   readonly maxMs?: number | undefined;
   readonly factor?: number | undefined;
+  /** With `pause`, the attempts come in rounds, and the run is paused after each round. */
+  readonly exhausted?: "fail" | "pause" | undefined;
 }
 
 const defaults = { attempts: 10, firstMs: 1000, maxMs: 60_000, factor: 2 } as const;
@@ -39,8 +41,8 @@ export function attemptsMade(retry: StepRetry | undefined): number {
 }
 
 /** @param failures attempts that have failed, without those whose worker died */
-export function hasAttemptLeft(failures: number, { attempts = defaults.attempts }: Pick<Backoff, "attempts">): boolean {
-  return failures < attempts;
+export function hasAttemptLeft(failures: number, backoff: Pick<Backoff, "attempts" | "exhausted">): boolean {
+  return backoff.exhausted === "pause" || failures < (backoff.attempts ?? defaults.attempts);
 }
 
 /** An attempt that has failed. */
@@ -63,7 +65,9 @@ export type TryNotes = Omit<Try, "error">;
 
 export type AfterAttempt =
   | { readonly kind: "failed"; readonly error: WrittenError }
-  | { readonly kind: "retry"; readonly retry: StepRetry; readonly pauseMs: number };
+  | { readonly kind: "retry"; readonly retry: StepRetry; readonly pauseMs: number }
+  /** The run is paused, and the next attempt is due when it is resumed. */
+  | { readonly kind: "exhausted"; readonly retry: StepRetry };
 
 /** @param before the record of its earlier attempts */
 export function afterAttempt(
@@ -77,7 +81,9 @@ export function afterAttempt(
     const hasDoneNothing = isRefusal && !isInterrupted && attemptsMade(before) === 0;
     return { kind: "failed", error: hasDoneNothing ? error : { ...error, maybeDone: true } };
   }
-  const { attempts: attemptsMax = defaults.attempts } = step.backoff;
+  const { attempts = defaults.attempts } = step.backoff;
+  const ofRound = failures % attempts;
+  const attemptsMax = failures - ofRound + attempts;
   const retry: StepRetry = {
     is: step.is,
     attempts: failures,
@@ -87,7 +93,8 @@ export function afterAttempt(
     ...(details !== undefined && { details }),
     ...(notes && { tries: withTry(before?.tries, { ...notes, error: shortError(error) }) }),
   };
-  return { kind: "retry", retry, pauseMs: pauseMs(step, failures, step.backoff) };
+  if (ofRound === 0) return { kind: "exhausted", retry };
+  return { kind: "retry", retry, pauseMs: pauseMs(step, ofRound, step.backoff) };
 }
 
 /** The record of a step whose attempts up to this one have begun. A lost attempt uses up none of the policy's. */

@@ -2,6 +2,7 @@
  * How the data of a run holds its steps that will be tried again. Each commit repeats them, and a run can have 20,000 when a
  * provider is down or a worker has died. So only the first ones keep their errors, and the others are stored in groups.
  */
+import { present } from "./frozen/present.js";
 import type { RetryGroup, RunningData, StepRetry } from "./run.js";
 
 type Packed = Pick<RunningData, "retries" | "moreRetries">;
@@ -16,7 +17,7 @@ export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Pa
   const groups = new Map<string, RetryGroup & { readonly steps: Record<string, string> }>();
   let length = 0;
   for (const [op, retry] of all) {
-    const { is, attempts, lost, details } = retry;
+    const { is, attempts, lost, details, isExhausted } = retry;
     if (length < wholeLengthMax && retry.error !== notKept) {
       length += JSON.stringify(retry).length;
       retries[op] = retry;
@@ -25,9 +26,9 @@ export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Pa
     const dueAt = retry.dueAt === undefined ? undefined : wholeSecond(retry.dueAt);
     const counts = { attempts, ...(lost !== undefined && { lost }), ...(dueAt !== undefined && { dueAt }) };
     // Readers look for a step that is retried only in `retries`, and the next attempt needs the details of its heartbeat.
-    if (length === 0 || details !== undefined) {
+    if (length === 0 || details !== undefined || isExhausted) {
       length += 1;
-      retries[op] = { is, ...counts, error: notKept, ...(details !== undefined && { details }) };
+      retries[op] = { is, ...counts, error: notKept, ...present({ details, isExhausted }) };
       continue;
     }
     const key = `${attempts} ${lost} ${dueAt}`;

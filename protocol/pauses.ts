@@ -2,7 +2,10 @@
  * The reasons with which a run is paused. Workers write them, and nodes and clients of other releases read them.
  */
 import type { StateOut } from "./answers.js";
+import { attemptsMade } from "./attempts.js";
 import { isDoneData } from "./format.js";
+import type { StepRetry } from "./run.js";
+import { shortened } from "./shorten.js";
 
 /** A run has this reason for the moment in which it is terminated. */
 export const terminatingReason = "it is being terminated";
@@ -22,7 +25,34 @@ export function isOutOfAttempts(pausedReason: string | undefined): boolean {
 
 /** The state is paused, and no person has asked for that. */
 export function gaveUp(pausedReason = ""): boolean {
-  return isOutOfAttempts(pausedReason) || pausedReason.startsWith(bugReason);
+  return isOutOfAttempts(pausedReason) || pausedReason.startsWith(bugReason) || exhaustedIn(pausedReason) !== undefined;
+}
+
+/** Characters of the label of a step, and of its error, in a reason. A reason has at most 1,024. */
+const partLengthMax = 300;
+
+/**
+ * The reason with which a retry policy pauses a run.
+ * @param step undefined if a codec must hide its name and its error
+ */
+export function exhaustedReason(op: string, step: StepRetry | undefined): string {
+  const text = step ? failuresText(step) : "A step has used up its attempts.";
+  // A reason takes no control character, and no half of a surrogate pair.
+  return `operation ${op} is out of attempts. ${text}`.replace(/[\s\p{Cc}\p{Cs}]+/gu, " ");
+}
+
+/** Reverse of {@link exhaustedReason}. Undefined for other reasons. */
+export function exhaustedIn(pausedReason = ""): { readonly op: string; readonly text: string } | undefined {
+  const [, op, text] = /^operation (\S+) is out of attempts\. (.*)$/.exec(pausedReason) ?? [];
+  return op === undefined || text === undefined ? undefined : { op, text };
+}
+
+/** `Step charge has failed 3 times: the bank is down` */
+export function failuresText(step: StepRetry): string {
+  const failures = attemptsMade(step);
+  const name = shortened(step.is, partLengthMax).replace(/^step/, "Step");
+  const often = failures === 1 ? "once" : `${failures} times`;
+  return `${name} has failed ${often}: ${shortened(step.error.message, partLengthMax)}`;
 }
 
 export type PauseCode = "code_changed" | "bug" | "too_large" | "refused";

@@ -9,7 +9,7 @@ import { typeOf } from "./names.js";
 import { owedBy } from "./owed.js";
 import { retrySelect, returnedIn, taskOf, type DoneData, type StoredData } from "./run.js";
 import { shortened } from "./shorten.js";
-import { bugReason, isOutOfAttempts, type PauseCode } from "./pauses.js";
+import { bugReason, exhaustedIn, failuresText, isOutOfAttempts, type PauseCode } from "./pauses.js";
 import type { RunProblemOut, WorkerOut } from "./runs.js";
 import { isServed, limited, upTo } from "./serves.js";
 
@@ -31,7 +31,7 @@ const namedMax = 10;
 
 /** To be called for runs that have not ended. */
 export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
-  if (symptoms.state.Status === "paused") return pauseOf(symptoms);
+  if (symptoms.state.Status === "paused") return exhaustionOf(symptoms) ?? pauseOf(symptoms);
   return lackOf(symptoms) ?? returnOf(symptoms) ?? retryOf(symptoms);
 }
 
@@ -89,6 +89,14 @@ const pauses: readonly (readonly [PauseCode, RegExp])[] = [
   ["refused", /^refused: /],
   ["bug", new RegExp(`^bug: |^(?=${bugReason})`)],
 ];
+
+/** The retry policy of a step has paused the run. */
+function exhaustionOf({ state: { PausedReason, UpdatedAt: Since }, run }: Symptoms): RunProblemOut | undefined {
+  const exhausted = exhaustedIn(PausedReason);
+  if (exhausted === undefined) return undefined;
+  const step = run?.retries?.[exhausted.op];
+  return { Code: "out_of_attempts", Message: step ? failuresText(step) : exhausted.text, Since, Op: exhausted.op };
+}
 
 /** Undefined for a pause that a person has asked for. */
 function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: Symptoms): RunProblemOut | undefined {
@@ -152,11 +160,10 @@ function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOu
   const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({ Op, ...step, failures: attemptsMade(step) }));
   const [worst] = steps.sort((one, other) => other.failures - one.failures);
   if (worst === undefined) return undefined;
-  const { Op, is, attempts, attemptsMax, lost = 0, failures, error, tries } = worst;
+  const { Op, attempts, attemptsMax, lost = 0, failures, tries } = worst;
   const timer = Selects?.find(({ ID, Result }) => ID === retrySelect(Op, attempts) && Result === undefined);
   const NextAt = timer?.Cases[0]?.At;
-  const often = failures === 1 ? "once" : `${failures} times`;
-  const Message = `${is.replace(/^step/, "Step")} has failed ${often}: ${shortened(error.message, errorLengthMax)}`;
+  const Message = failuresText(worst);
   const Since = tries?.[0]?.t ?? UpdatedAt;
   // A lost attempt has a number, but uses up none of the policy's.
   const limit = typeof attemptsMax === "number" && { Attempt: failures + 1, AttemptsMax: attemptsMax + lost };

@@ -41,7 +41,7 @@ export interface RunningData extends StoredInput, RunNotes {
   /**
    * Older workers would replay it wrongly.
    * - `0.4`: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value.
-   * - `0.5`: a rewind has left children or the values of a loop to the worker, it has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
+   * - `0.5`: a rewind has left children or the values of a loop to the worker, a retry policy can pause it, it has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
    */
   readonly minRelease?: MinRelease | undefined;
   /** A new epoch notes here the keys of the tasks that it keeps. Clients of 0.4.0 also note those of other children. */
@@ -350,6 +350,7 @@ export interface TaskInput {
     readonly max?: number | string;
     readonly factor?: number;
     readonly never?: readonly string[];
+    readonly exhausted?: "fail" | "pause";
   };
   /** For workers that have no definition of the activity. `limited`: it has a concurrency or rate limit. */
   readonly limited?: true;
@@ -565,6 +566,8 @@ export interface StepRetry {
   readonly tries?: Notes["tries"];
   /** When the next attempt is due, while the state has no room for its timer. */
   readonly dueAt?: number;
+  /** Its attempts are used up, and its worker pauses the run as soon as no other step runs. It has no timer until then. */
+  readonly isExhausted?: true;
 }
 
 /** Steps that will be tried again and have the same counts. `steps` has their labels by operation. */

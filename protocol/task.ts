@@ -18,6 +18,7 @@ import { parseDuration } from "./duration.js";
 import { endOf, endStatusOf } from "./end.js";
 import { factsOf, withFacts, readAs, readData, writeStepNotes } from "./format.js";
 import { labelOf, caseOps } from "./operation.js";
+import { exhaustedReason } from "./pauses.js";
 import type { SelectBody } from "./requests.js";
 import { cancelSelect } from "./frozen/names.js";
 import { marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
@@ -44,8 +45,10 @@ export interface Task {
   readonly is: string;
 }
 
-/** What is stored. Without `add` the task has ended. */
-export type Change = { readonly data: RunningData; readonly add: readonly SelectBody[] } | { readonly data: DoneData };
+/** What is stored. Without `add` the task has ended. With `pause` it is paused for that reason first. */
+export type Change =
+  | { readonly data: RunningData; readonly add: readonly SelectBody[]; readonly pause?: string }
+  | { readonly data: DoneData };
 
 /** What a node remembers of an attempt, in the details of its lease. */
 export interface Attempt {
@@ -123,8 +126,9 @@ export function begin(task: Task, worker: string | undefined, nowMs: number): Be
   if (result) return endedWith(task, known, completionOf(result.value));
   if (interruption) return endedWith(task, undefined, { error: interruption });
   if (earlier && excess) return fail(task, earlier, { error: excess }, state.LastErrorAt ?? nowMs);
+  if (error?.code === "worker_died" && pauses(task)) return lose(task, attemptOf(task, state.LastDetails), nowMs);
   if (error) return endedWith(task, known, { error });
-  if (earlier && isAtMostOnce(task)) return release(task, earlier, true);
+  if (earlier && isAtMostOnce(task)) return lose(task, earlier, nowMs);
   const isSleeping = state.Selects.some(({ ID, Result }) => Result === undefined && readRetrySelect(ID));
   if (isSleeping || data.journal.length === 0) return { data: next(data), add: [] };
   const counted = earlier ? withLost(task, earlier) : data;
@@ -210,18 +214,24 @@ export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterM
     const entry = { op: taskOp, is, error: after.error, ...stepNotes(task, attempt, nowMs) };
     return endedWith(task, entry, { error: after.error });
   }
-  const { retry, pauseMs } = after;
-  const timer = {
-    ID: retrySelect(taskOp, retry.attempts),
-    Cases: [{ Op: caseOps.time, After: retryAfterMs ?? pauseMs }],
+  const { retry } = after;
+  const After = after.kind === "exhausted" ? 0 : (retryAfterMs ?? after.pauseMs);
+  return {
+    data: { ...next(data), retries: { [taskOp]: retry }, ...(pauses(task) && { minRelease: "0.5" }) },
+    add: [{ ID: retrySelect(taskOp, retry.attempts), Cases: [{ Op: caseOps.time, After }] }],
+    ...(after.kind === "exhausted" && { pause: exhaustedReason(taskOp, retry) }),
   };
-  return { data: { ...next(data), retries: { [taskOp]: retry } }, add: [timer] };
 }
 
 /** The worker gives the task back. An attempt that has begun is lost, which uses up none of the policy's unless that has only one. */
-export function release(task: Task, attempt: Attempt, hasBegun: boolean): Change {
-  if (!hasBegun || !isAtMostOnce(task))
-    return { data: next(hasBegun ? withLost(task, attempt) : task.data), add: [startNow] };
+export function release(task: Task, attempt: Attempt, hasBegun: boolean, nowMs: number): Change {
+  if (hasBegun && isAtMostOnce(task)) return lose(task, attempt, nowMs);
+  return { data: next(hasBegun ? withLost(task, attempt) : task.data), add: [startNow] };
+}
+
+/** The only attempt of the task is lost. */
+function lose(task: Task, attempt: Attempt, nowMs: number): Change {
+  if (pauses(task)) return fail(task, attempt, { error: died(task.is, attempt.n) }, nowMs);
   const entry = lostEntry({ op: taskOp, is: task.is });
   return endedWith(task, entry, { error: { ...died(task.is, 1), maybeDone: true } });
 }
@@ -313,8 +323,13 @@ function isAtMostOnce({ input }: Task): boolean {
   return input.retry?.attempts === 1;
 }
 
+function pauses({ input }: Task): boolean {
+  return input.retry?.exhausted === "pause";
+}
+
 function backoffOf({ input: { retry = {} } }: Task): Backoff {
-  return { attempts: retry.attempts, factor: retry.factor, firstMs: msOf(retry.first), maxMs: msOf(retry.max) };
+  const { attempts, factor, exhausted } = retry;
+  return { attempts, factor, exhausted, firstMs: msOf(retry.first), maxMs: msOf(retry.max) };
 }
 
 function msOf(duration: number | string | undefined): number | undefined {

@@ -252,7 +252,7 @@ function changeOf({ task, attempt, nowMs }: Held, end: End): Change {
     case "fail":
       return rules.fail(task, attempt, end, nowMs);
     case "release":
-      return rules.release(task, attempt, end.hasBegun);
+      return rules.release(task, attempt, end.hasBegun, nowMs);
   }
 }
 
@@ -281,6 +281,9 @@ async function store(
           .then((answer) => answer ?? ask({ ...patch, Lock }))
       : ask({ ...patch, Lock });
   };
+  // The timer of the change is due at once, so the pause must come first.
+  if ("pause" in change)
+    await service.request({ method: "PUT", path: statePath(ID, "/pause"), body: { Reason: change.pause } });
   if ("add" in change) return send({ ...dataOf(task, change.data), Add: change.add });
   const { run, ran, ...bare } = change.data;
   const Chan = resultChannel(ID);

@@ -2,9 +2,11 @@
  * Ends the backoff of the steps of a run, and of the runs whose results it awaits. It takes one entry for each of these runs.
  */
 import { awakened, sleepersOf } from "../protocol/amend.js";
+import { unpackRetries } from "../protocol/failed-steps.js";
 import { resultOwner } from "../protocol/frozen/names.js";
 import { isMessage, objectOf } from "../protocol/names.js";
 import { stepNameIn } from "../protocol/operation.js";
+import { exhaustedIn } from "../protocol/pauses.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import { isAfter, requestIdFor } from "./change.js";
@@ -64,12 +66,14 @@ async function wake(service: Service, seen: Seen, options: RepairOptions): Promi
   const { ID, Holder } = state;
   // The time of a step without a timer is in the data, and a write of that would interrupt the steps that run.
   const sleepers = sleepersOf(state, run).filter(({ timer }) => !Holder || timer !== undefined);
+  // Their timers have fired, and the write resumes the run.
+  const exhausted = exhaustedSteps(seen).filter((step) => !sleepers.some(({ op }) => op === step.op));
   if (!options.isDryRun) {
     const amendment = { ...awakened(state, run, sleepers), repair: newRepair(service, "now", options) };
     const answer = await amend(service, seen, amendment, options.requestId);
     if (!isAfter(answer, state)) return { repeatsMs: answer.UpdatedAt };
   }
-  const Again = sleepers.map(({ op, is }): AgainOut => {
+  const Again = [...exhausted, ...sleepers].map(({ op, is }): AgainOut => {
     return { ID, Op: op, Kind: "step", Name: stepNameIn(is) ?? is, Status: "retrying", Keys: "same" };
   });
   return { Again };
@@ -113,12 +117,20 @@ async function inGroups<T>(
   return results.filter((result) => result !== undefined);
 }
 
-/** A paused run stays paused. */
-function isOpen({ status }: Seen): boolean {
-  return status === "pending" || status === "running" || status === "waiting";
+/** A paused run stays paused, unless a retry policy has paused it. */
+function isOpen(seen: Seen): boolean {
+  const { status } = seen;
+  return status === "pending" || status === "running" || status === "waiting" || exhaustedSteps(seen).length > 0;
+}
+
+/** The failed steps of a run that a retry policy has paused. */
+function exhaustedSteps({ state, run }: Seen): { op: string; is: string }[] {
+  if (run === undefined || exhaustedIn(state.PausedReason) === undefined) return [];
+  return Array.from(unpackRetries(run), ([op, { is }]) => ({ op, is }));
 }
 
 function hasSleeper(seen: Seen): boolean {
+  if (exhaustedSteps(seen).length > 0) return true;
   return isOpen(seen) && seen.run !== undefined && sleepersOf(seen.state, seen.run).length > 0;
 }
 

@@ -50,6 +50,46 @@ def test_each_call_leaves_the_settled_state(slct_cluster):
     assert (other.get().error.code, other.get().ended_at) == ("late", START + timedelta(days=3))
 
 
+def test_the_last_attempt_can_pause_the_run(slct_cluster):
+    keys = []
+
+    @slct.step(retry=slct.Retry(attempts=2, exhausted="pause"))
+    async def bill() -> int:
+        keys.append(slct.current_step().idempotency_key)
+        if len(keys) < 4:
+            raise ConnectionError("the bank is down")
+        return len(keys)
+
+    @slct.workflow(version=1)
+    async def subscription() -> int:
+        return await bill()
+
+    slct_cluster.worker(workflows=[subscription])
+    run = slct_cluster.client.start(subscription)
+    slct_cluster.advance(timedelta(days=1))
+    problem = run.get().problem
+    assert (problem.code, problem.message) == ("out_of_attempts", "Step bill has failed 2 times: the bank is down")
+    run.resume()
+    assert (run.result(), len(set(keys))) == (4, 1)
+
+
+def test_only_signals_that_came_before_a_deadline_win_against_it(slct_cluster):
+    @slct.workflow(version=1)
+    async def auction() -> list[int]:
+        await asyncio.sleep(7200)
+        bids = []
+        while (got := await slct.select(bid=slct.inbox("bid", int), late=slct.at(START + timedelta(hours=1)))).value:
+            bids.append(got.value)
+        return bids
+
+    slct_cluster.worker(workflows=[auction])
+    run = slct_cluster.client.start(auction)
+    for bid in range(1, 10):
+        slct_cluster.advance(timedelta(minutes=11))
+        run.tell("bid", bid)
+    assert run.result() == [1, 2, 3, 4, 5]
+
+
 def test_result_moves_the_time_through_retries_and_sleeps(slct_cluster):
     @slct.step(retry=slct.Retry(first=60, max=60))
     def flaky() -> int:

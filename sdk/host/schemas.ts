@@ -49,7 +49,17 @@ const errorSchema = object({ Message: text }, { Code: text, ...trace, Cause: err
 const outcome = { Error: error, Causes: listOf(text) };
 
 const factor = { type: "number", minimum: 1 };
-const retry = object({}, { attempts: { ...count, minimum: 1 }, first: ms, max: ms, factor, never: listOf(text) });
+const retry = object(
+  {},
+  {
+    attempts: { ...count, minimum: 1 },
+    first: ms,
+    max: ms,
+    factor,
+    never: listOf(text),
+    exhausted: oneOf("fail", "pause"),
+  },
+);
 const stepOptions = { retry, timeout: ms, heartbeat: ms };
 const startOptions = { id: text, startAt: ms, priority: whole, labels: texts, headers: texts, within: ms };
 const start = object(

@@ -3,6 +3,7 @@
  *
  * Other folders import the interpreter only through for-code.ts and for-worker.ts.
  */
+export { reasonToPause } from "./exhaustion.js";
 export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js";
 export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";

@@ -14,6 +14,7 @@ import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
+import { beginRounds } from "./exhaustion.js";
 import { callsOf, cancelBound, noteOwner, releaseEffects, stopThreads } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPortion, isFull } from "./portions.js";
@@ -32,6 +33,8 @@ export type Input =
   | ({ readonly kind: "results" } & Delivery)
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
   | { readonly kind: "stored"; readonly commit: Commit }
+  /** The worker has paused the state for its exhausted steps. Their next attempts are due so long after the put-back. */
+  | { readonly kind: "paused"; readonly afterMs: number }
   /** A select that the commit withdraws has a result, and stays in the state. */
   | { readonly kind: "keepSelect" }
   /** The request of a commit has failed. */
@@ -75,6 +78,8 @@ export function step(run: Run, input: Input): void {
     }
     case "stored":
       return stored(run, input.commit);
+    case "paused":
+      return beginRounds(run, input.afterMs);
     case "keepSelect":
       return void (run.occupancy.count += 1);
     case "notStored":

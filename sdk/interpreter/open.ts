@@ -35,6 +35,8 @@ export interface OpenStep extends Named {
   aborted: Error | undefined;
   /** It runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;
+  /** It sleeps without a timer until its run is paused: see exhaustion.ts. */
+  isExhausted: boolean;
   /** When the attempt that runs was due. */
   begunMs?: number | undefined;
 }
@@ -45,6 +47,7 @@ export interface Policy {
   readonly first?: Duration;
   readonly max?: Duration;
   readonly factor?: number;
+  readonly exhausted?: "fail" | "pause";
 }
 
 export interface OpenLoop extends Named {
@@ -66,6 +69,8 @@ export class OpenOperations {
   /** Steps that are due or running, and those of them that are due. */
   readonly awake = new Set<OpenStep>();
   readonly due = new Set<OpenStep>();
+  /** Steps that sleep, and are exhausted. */
+  readonly exhausted = new Set<OpenStep>();
   /** Steps with one attempt that may begin, and those that wait for room among them. Only the first are awake. */
   readonly atMostOnce = new Set<OpenStep>();
   readonly #queuedOnce = new Set<OpenStep>();
@@ -133,6 +138,8 @@ export class OpenOperations {
     else this.awake.add(step);
     if (state === "due") this.due.add(step);
     else this.due.delete(step);
+    if (state === "sleeping" && step.isExhausted) this.exhausted.add(step);
+    else this.exhausted.delete(step);
   }
 
   delete(op: string): void {
@@ -142,7 +149,7 @@ export class OpenOperations {
       for (const group of [this.newWaits, this.newCalls, this.watchedCalls]) group.delete(open);
     if (open?.kind !== "step") return;
     this.#steps -= 1;
-    for (const group of [this.awake, this.due, this.#queuedOnce]) group.delete(open);
+    for (const group of [this.awake, this.due, this.exhausted, this.#queuedOnce]) group.delete(open);
     if (!this.atMostOnce.delete(open)) return;
     const [next] = this.#queuedOnce;
     if (next && this.#queuedOnce.delete(next)) this.#admit(next);

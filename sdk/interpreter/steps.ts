@@ -14,6 +14,7 @@ import type { JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from ".
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
+import { excludeOlderWorkers } from "./earlier.js";
 import { waitsForPlace } from "./lost-places.js";
 import { usePlaces } from "./places.js";
 import {
@@ -46,8 +47,10 @@ export type StepResult =
 export type NextAttempt = { readonly After: number } | { readonly At: number };
 
 export function newStep(run: Run, named: Named, name: string, policy: Policy): OpenStep {
-  const state = isSleeping(run, named.op) ? "sleeping" : "due";
-  return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false };
+  // A step that was settled by hand has its outcome.
+  const isExhausted = run.retries.get(named.op)?.isExhausted === true && !run.ended.has(named.op);
+  const state = isExhausted || isSleeping(run, named.op) ? "sleeping" : "due";
+  return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false, isExhausted };
 }
 
 /** Whether a stored step waits for its timer. If the state has had no room for that, it joins the queue again. */
@@ -86,10 +89,15 @@ export function takeDue(run: Run): readonly DueStep[] {
   });
 }
 
-/** A step waits while its branch takes a place again. An aborted one only ends. */
+/** An aborted step only ends, so it never waits. */
 export function startableSteps(run: Run): readonly OpenStep[] {
-  const isBlocked = waitsForPlace(run);
+  const isBlocked = mustWait(run);
   return [...run.open.due].filter(({ op, aborted }) => aborted !== undefined || !isBlocked?.(op));
+}
+
+/** A step waits while its branch takes a place again, and while its run is about to be paused. */
+function mustWait(run: Run): ((op: string) => boolean) | undefined {
+  return run.open.exhausted.size > 0 ? () => true : waitsForPlace(run);
 }
 
 /** Takes the steps that were aborted since the last call. The worker tells their attempts. */
@@ -129,21 +137,34 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
   const after = afterAttempt(tried, run.retries.get(op), {
     error,
-    isRefusal: thrown instanceof Failure,
+    // The lost attempt of a step that runs at most once comes back as its stored error.
+    isRefusal: thrown instanceof Failure && !(pauses(step) && span === undefined && thrown.code === "worker_died"),
     isNeverRetried: isFinal ?? false,
     isInterrupted: step.aborted !== undefined,
     details,
     notes: failedNotes(run, op, span),
   });
   if (after.kind === "failed") return { op, is, error: after.error, ...stepNotes(run, op, span) };
-  run.open.setState(step, "sleeping");
+  const retry = { ...after.retry, error: retryError(run, op, error) };
+  step.isExhausted = after.kind === "exhausted";
   step.begunMs = undefined;
-  run.retries.set(op, { ...after.retry, error: retryError(run, op, error) });
+  run.open.setState(step, "sleeping");
+  run.unstored.hasOther = true;
+  if (pauses(step)) excludeOlderWorkers(run);
+  if (after.kind === "exhausted") {
+    run.retries.set(op, { ...retry, isExhausted: true });
+    run.ended.delete(op);
+    return undefined;
+  }
+  run.retries.set(op, retry);
   const time = next ?? { After: after.pauseMs };
   const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.clockMs) + time.After;
   run.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.turns, dueAt });
-  run.unstored.hasOther = true;
   return undefined;
+}
+
+function pauses({ policy }: OpenStep): boolean {
+  return policy.exhausted === "pause";
 }
 
 /** Whether the end of an aborted attempt tells what has come of it: it has a result, or the step has failed on purpose. */
@@ -172,7 +193,10 @@ export function wakeStep({ open, retries }: Run, { op, attempts }: { op: string;
  * @returns the journal entry of the step if it may not be tried again
  */
 export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): JournalEntry | undefined {
-  if (isAtMostOnce(step)) return lostEntry(step, why);
+  if (isAtMostOnce(step)) {
+    const entry = lostEntry(step, why);
+    return pauses(step) ? endAttempt(run, { op: step.op, result: resultIn(entry) }) : entry;
+  }
   const attempt = attemptOf(run, step.op);
   run.retries.set(step.op, lostRetry(run, step, { attempt, why }, run.retries.get(step.op)));
   run.unstored.hasOther = true;
@@ -181,8 +205,8 @@ export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): 
 
 /** Steps that run at most once, and run now or are about to. The service must know of them first. */
 export function atMostOnce(run: Run): readonly OpenStep[] {
-  const isBlocked = waitsForPlace(run);
-  const isNext = ({ op, aborted }: OpenStep) => !aborted && !isBlocked?.(op);
+  const isBlocked = mustWait(run);
+  const isNext = ({ op, aborted, state }: OpenStep) => state === "due" && !aborted && !isBlocked?.(op);
   return [...run.open.atMostOnce].filter(
     (step) => isUnfinished(run, step) && (step.state === "running" || isNext(step)),
   );
@@ -204,9 +228,10 @@ export function lostRetry(
   return afterLostAttempt(is, before, { attempt, why, notes: lostNotes(run, op, attempt) });
 }
 
-function backoffOf({ attempts, first, max, factor }: Policy): Backoff {
+function backoffOf({ attempts, first, max, factor, exhausted }: Policy): Backoff {
   return {
     attempts,
+    exhausted,
     firstMs: first === undefined ? first : durationMs(first),
     maxMs: max === undefined ? max : limitMs(max),
     factor,

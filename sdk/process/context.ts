@@ -120,6 +120,11 @@ export interface RetryPolicy {
    * {@link Failure} is never retried.
    */
   readonly never?: readonly string[] | ((error: unknown) => boolean);
+  /**
+   * What follows the last attempt: the step `fail`s (default), or its run gets a `pause`. A resume gives the step all its
+   * attempts again.
+   */
+  readonly exhausted?: "fail" | "pause";
 }
 
 /** Retries and limits of a step. */

@@ -48,6 +48,7 @@ const policyKinds: KindsOf<RetryPolicy> = {
   max: duration,
   factor: atLeast(1),
   never: either(listOf("error codes", anyText), callable),
+  exhausted: oneOf("fail", "pause"),
 };
 
 export const stepKinds: KindsOf<StepOptions> = { retry: group(policyKinds), timeout: timeLimit, heartbeat: timeLimit };

@@ -2,6 +2,7 @@
  * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
  */
 import type { Json } from "../../protocol/answers.js";
+import { writeRun } from "../../protocol/format.js";
 import { isHistoryLink } from "../../protocol/history.js";
 import { carriesMessages } from "../../protocol/names.js";
 import type { CallbackBody, CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
@@ -10,7 +11,7 @@ import { write, writeReadable, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
-import type { ProcessHeaders, RunningData, TaskInput } from "../../protocol/run.js";
+import { taskOf, type ProcessHeaders, type RunningData, type TaskInput } from "../../protocol/run.js";
 import {
   firstData,
   firstState,
@@ -124,7 +125,10 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
   const { name, version, wrap, task, isChecked, isExternal } = ref;
   const stored = storedInput(wrap === undefined ? given : wrap(given as never));
   const raw = isChecked ? undefined : isExternal ? "outside" : true;
-  return firstData({ process: name, version: ref.isUnpinned ? undefined : String(version), seed, task }, stored, raw);
+  const head = { process: name, version: ref.isUnpinned ? undefined : String(version), seed, task };
+  const data = firstData(head, stored, raw);
+  // A worker of 0.4.0 would fail such a task.
+  return taskOf(data)?.retry?.exhausted === "pause" ? { ...data, minRelease: "0.5" } : data;
 }
 
 /** A new process with the options of its start. @throws RangeError for what is no time */
@@ -194,7 +198,8 @@ export function storedHeaders(headers: ProcessHeaders = {}): { readonly headers?
 export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBody[] {
   const { id, startAt, to } = spawn;
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
-  const state = firstState(spawn, (sent ?? spawn).data, Callback, sent?.select);
+  const { data } = sent ?? spawn;
+  const state = firstState(spawn, data.minRelease ? writeRun(data) : data, Callback, sent?.select);
   return [state, ...(sent ? newStates(sent.object, Callback) : [])];
 }
 

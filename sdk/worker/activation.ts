@@ -49,6 +49,7 @@ import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, hasTakes } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
+import { pauseIfExhausted } from "./exhaustion.js";
 import { spareForeignChildren } from "./foreign-children.js";
 import type { Arrival, Holder } from "./holder.js";
 import { shortened } from "../../protocol/shorten.js";
@@ -276,6 +277,7 @@ class Activation {
   async #store(keepsLock: boolean): Promise<boolean> {
     const { run } = this.#runner;
     if (run.unstored.bound.size > 0) await spareForeignChildren(run, this.#holder, this.#runtime);
+    if (!keepsLock && !isOver(run)) await pauseIfExhausted(run, this.#state, this.#holder, this.#runtime);
     const outgoing = this.#outgoing(keepsLock);
     const isOnlyValues = keepsLock && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;

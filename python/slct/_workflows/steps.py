@@ -6,7 +6,7 @@ import functools
 import inspect
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass
-from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, Concatenate, Generic, Literal, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
 from .._activity import is_async, signature_of
 from .._decode import decode_whole
@@ -32,6 +32,8 @@ class Retry:
         max: The longest pause, a minute by default.
         factor: Each pause is so many times as long as the previous one. The default is 2.
         never: Errors that are not retried, as codes or as classes of exceptions.
+        exhausted: What follows the last attempt. With "fail", the default, the step fails. With "pause" its run is
+            paused, and a resume gives the step all its attempts again.
     """
 
     attempts: int | None = None
@@ -39,6 +41,7 @@ class Retry:
     max: Duration | None = None
     factor: float | None = None
     never: Sequence[str | type[BaseException]] = ()
+    exhausted: Literal["fail", "pause"] = "fail"
 
 
 def write_retry(retry: Retry | None) -> Wire | None:
@@ -50,6 +53,7 @@ def write_retry(retry: Retry | None) -> Wire | None:
         max=milliseconds(retry.max),
         factor=retry.factor,
         never=[one if isinstance(one, str) else one.__name__ for one in _never(retry)] or None,
+        exhausted=None if retry.exhausted == "fail" else retry.exhausted,
     )
 
 

@@ -75,6 +75,27 @@ test("the policy of the caller sets the pauses and the last attempt", async () =
   expect(await result()).toMatchObject({ code: "busy", message: "the scanner is busy", maybeDone: true });
 });
 
+test.for([
+  [2, "fail", busy, "Step scan has failed 2 times: the scanner is busy"],
+  [1, "release", { Begun: true }, "Step scan has failed once: the worker died during attempt 1 of step scan"],
+] as const)("a policy can pause the task after %i attempts, at a %s", async ([attempts, action, body, Message]) => {
+  const result = await call({ retry: { attempts, exhausted: "pause" } });
+  const keys = new Set<string>();
+  for (let made = 1; made <= attempts; made++) {
+    const task = await take();
+    keys.add(task.IdempotencyKey);
+    expect((await report(task, action, body)).body.Status).toBe(made < attempts ? "waiting" : "paused");
+    await cluster.advance("1h");
+  }
+  expect(await poll()).toEqual([]);
+  expect((await cluster.client.getRun("ocr/1")).Problem).toMatchObject({ Code: "out_of_attempts", Message });
+  await cluster.client.run("ocr/1").resume();
+  const next = await take();
+  expect([next.Attempt, ...keys]).toEqual([attempts + 1, next.IdempotencyKey]);
+  await report(next, "complete", { Output: "text" });
+  expect(await result()).toBe("text");
+});
+
 test.for<[string, ActivityOptions<unknown, unknown>, object, true | undefined]>([
   ["a final error", {}, { Final: true }, undefined],
   ["a code that is never retried", { retry: { never: ["busy"] } }, {}, true],

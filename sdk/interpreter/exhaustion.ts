@@ -1,0 +1,30 @@
+/**
+ * The pause of a run whose step has used up its attempts, with `exhausted: "pause"`.
+ *
+ * No further step begins, and those that run come to their end. Then the worker pauses the state, and puts it back with a timer
+ * that is due at once. So whatever ends the pause finds a step at the end of its backoff.
+ */
+import { invariant } from "../../protocol/frozen/invariant.js";
+import { present } from "../../protocol/frozen/present.js";
+import { exhaustedReason } from "../../protocol/pauses.js";
+import { retrySelect } from "../../protocol/run.js";
+import type { Run } from "./run.js";
+
+/** Undefined if no step is exhausted. @param isEncoded a codec hides the names and errors of the steps from the nodes */
+export function reasonToPause({ open, retries }: Run, isEncoded: boolean): string | undefined {
+  const [step] = open.exhausted;
+  return step && exhaustedReason(step.op, isEncoded ? undefined : retries.get(step.op));
+}
+
+/** Gives the exhausted steps the timers of their next attempts. */
+export function beginRounds(run: Run, afterMs: number): void {
+  for (const step of run.open.exhausted) {
+    step.isExhausted = false;
+    run.open.setState(step, "sleeping");
+    const retry = run.retries.get(step.op);
+    invariant(retry !== undefined, "an exhausted step has the record of its attempts");
+    run.retries.set(step.op, present({ ...retry, isExhausted: undefined }));
+    const timer = { time: { After: afterMs }, turn: run.turns, dueAt: run.clockMs + afterMs };
+    run.timers.set(retrySelect(step.op, retry.attempts), timer);
+  }
+}

@@ -1,0 +1,27 @@
+/**
+ * Pauses a run whose step has used up its attempts: see sdk/interpreter/exhaustion.ts.
+ */
+import type { StateOut } from "../../protocol/answers.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
+import { reasonToPause, step, type Run } from "../interpreter/for-worker.js";
+import type { Holder } from "./holder.js";
+import type { Runtime } from "./runtime.js";
+
+/** The answer to a callback cannot both store and pause a run. There the step waits for `retry --now`, or for a year. */
+const unpausedMs = 365 * 86_400_000;
+
+/** To be called before a put-back. @param state as it was handed out */
+export async function pauseIfExhausted(run: Run, state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
+  const reason = reasonToPause(run, runtime.codecs.length > 0);
+  if (reason === undefined || comesBack(run, state)) return;
+  const { client, signal, subject } = holder;
+  await client?.pauseState(state.ID, reason, { signal });
+  step(run, { kind: "paused", afterMs: client ? 0 : unpausedMs });
+  runtime.reports.left("paused", subject, new Error(reason));
+}
+
+/** A cancellation that has come under this lease would end the pause at once. It brings the run back, which is paused then. */
+function comesBack({ journal }: Run, { Selects }: StateOut): boolean {
+  const isOpenAtHandOut = Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
+  return isOpenAtHandOut && journal.get(cancelSelect) !== undefined;
+}

@@ -1,0 +1,139 @@
+/** A retry policy with `exhausted: "pause"`. */
+import { describe, expect, test } from "vitest";
+import { activity, Failure, implement, workflow, type RetryPolicy, type StepContext } from "../../../../sdk/sdk.js";
+import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+const retry: RetryPolicy = { attempts: 3, exhausted: "pause" };
+
+class Bank {
+  isDown = true;
+  readonly calls: { key: string; atMs: number }[] = [];
+  readonly charge = ({ idempotencyKey }: StepContext): string => {
+    this.calls.push({ key: idempotencyKey, atMs: cluster.time.now() });
+    if (this.isDown) throw new Error("the bank\nis down");
+    return "paid";
+  };
+}
+
+describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) => {
+  async function pausedOrder(policy = retry) {
+    const bank = new Bank();
+    const undone: string[] = [];
+    const charge = activity<null, string>("bank", "charge", { retry: policy });
+    const order = workflow("order", { version: 1, timeout: "60h" }, async (p) => {
+      p.defer(() => p.step("release", () => undone.push("released")));
+      return kind === "step" ? p.step("charge", bank.charge, { retry: policy }) : p.call(charge, null);
+    });
+    quietWorker({ workflows: [order], activities: [implement(charge, (_, a) => bank.charge(a))] });
+    const run = await cluster.client.start(order, null);
+    await cluster.advance("1 day");
+    const { Runs } = await cluster.client.listRuns({ status: "paused" });
+    expect(Runs).toMatchObject([{ Type: kind === "step" ? "order" : "bank", Problem: { Code: "out_of_attempts" } }]);
+    return { bank, undone, run, paused: cluster.client.run(Runs[0]?.ID ?? "") };
+  }
+
+  test.for([1, 3])("pauses the run, and each resume brings %i more with the same key", async (attempts) => {
+    const { bank, run, paused, undone } = await pausedOrder({ ...retry, attempts });
+    expect(bank.calls).toHaveLength(attempts);
+    await paused.resume();
+    await cluster.advance("1 day");
+    expect(bank.calls).toHaveLength(2 * attempts);
+    expect((await paused.get()).Problem?.Message).toBe(
+      `Step charge has failed ${2 * attempts} times: the bank\nis down`,
+    );
+    // The backoff begins again too.
+    expect((bank.calls.at(-1)?.atMs ?? 0) - (bank.calls[attempts]?.atMs ?? 0)).toBeLessThanOrEqual(3000);
+    bank.isDown = false;
+    await paused.resume();
+    expect(await run.result()).toBe("paid");
+    expect([new Set(bank.calls.map(({ key }) => key)).size, undone]).toEqual([1, []]);
+  });
+
+  test("keeps workers of 0.4.0 away", async () => {
+    const { paused } = await pausedOrder();
+    const { Data } = await cluster.client.getState(paused.id);
+    expect(Data).toMatchObject({ minRelease: "0.5", process: [expect.any(String)] });
+  });
+
+  test.for(["cancelled", "timeout"])("is followed by no other one if the run ends with %s", async (code) => {
+    const { bank, run, undone } = await pausedOrder();
+    if (code === "cancelled") await run.cancel();
+    await cluster.advance("2 days");
+    expect(await failureOf(run.result())).toMatchObject({ code });
+    expect([bank.calls.length, undone]).toEqual([3, ["released"]]);
+    expect((await cluster.client.listRuns({ status: "open" })).Runs).toEqual([]);
+  });
+
+  test("can be settled", async () => {
+    const { bank, run } = await pausedOrder();
+    await run.settle("charge", { value: "paid by hand" });
+    await cluster.advance("1m");
+    expect([await run.result(), bank.calls.length]).toEqual(["paid by hand", 3]);
+  });
+
+  test("can be followed by a retry now", async () => {
+    const { bank, run } = await pausedOrder();
+    bank.isDown = false;
+    expect((await cluster.client.previewRetry(run.id, { now: true })).Again).toMatchObject([
+      { Name: "charge", Keys: "same" },
+    ]);
+    await run.retry({ now: true });
+    expect(await run.result()).toBe("paid");
+  });
+});
+
+test.for([
+  ["a Failure", new Failure("declined", { code: "declined" })],
+  ["an error of never", Object.assign(new Error("declined"), { code: "declined" })],
+] as const)("%s still fails the step", async ([, error]) => {
+  const policy = { ...retry, attempts: 1, never: ["declined"] };
+  const order = workflow("order", { version: 1 }, (p) =>
+    p.step("charge", () => Promise.reject(error), { retry: policy }),
+  );
+  quietWorker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  expect(await failureOf(run.result())).toMatchObject({ code: "declined" });
+});
+
+test("a step that runs ends before the pause, and the next one begins after it", async () => {
+  const bank = new Bank();
+  const begun: string[] = [];
+  const order = workflow("order", { version: 1 }, (p) =>
+    Promise.all([
+      p.step("charge", bank.charge, { retry: { ...retry, attempts: 1 } }),
+      p.go(async (p) => {
+        await p.step("pack", async () => {
+          begun.push("pack");
+          for (let turn = 0; turn < 200; turn++) await new Promise((resolve) => setImmediate(resolve));
+        });
+        return p.step("ship", () => begun.push("ship"));
+      }),
+    ]),
+  );
+  quietWorker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  await cluster.advance("1h");
+  expect([(await run.get()).Status, begun, bank.calls.length]).toEqual(["paused", ["pack"], 1]);
+  bank.isDown = false;
+  await run.resume();
+  expect(await run.result()).toEqual(["paid", 2]);
+});
+
+test("a worker that dies in the only attempt pauses the run", async () => {
+  let attempts = 0;
+  const charge = () => (++attempts === 1 ? new Promise<string>(() => undefined) : "paid");
+  const order = workflow("order", { version: 1 }, (p) =>
+    p.step("charge", charge, { retry: { ...retry, attempts: 1 } }),
+  );
+  const dying = quietWorker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  await until(() => attempts === 1);
+  dying.kill();
+  quietWorker({ workflows: [order] });
+  await cluster.advance("1h");
+  expect([(await run.get()).Problem?.Message, attempts]).toEqual([expect.stringContaining("the worker died"), 1]);
+  await run.resume();
+  expect(await run.result()).toBe("paid");
+});
