@@ -67,6 +67,8 @@ const choice = Type.Optional(
 const instant = (description = "Unix milliseconds, or a date and time with its zone (RFC 3339).") =>
   maybe(["integer", "string"], { description });
 
+const leaseTime = maybe(["number", "string"], { description: 'From "1s" to "1h", or seconds; default "30s".' });
+
 const Case = Type.Object({
   Op: Type.Enum([1, 2, 3, 4, 5, "recv", "send", "time", "default", "take"]),
   Chan: maybe(["string", "number"], { description: "Channel; null is nil. Op 3: unix seconds." }),
@@ -404,7 +406,7 @@ export const runBodies = {
   HeartbeatBody: Type.Object({
     Lock: taskLock,
     Details: json("Any JSON: how far the attempt is. The next one gets it as LastDetails."),
-    For: maybe(["number"], { description: "Seconds, 1–3600; default 30." }),
+    For: leaseTime,
     KeepAlive: maybe(["boolean"], { description: "Only extend the lease: the activity counts as silent." }),
   }),
   CompleteBody: Type.Object({ Lock: taskLock, Output: json("Any JSON: the result of the activity.") }),
@@ -448,7 +450,7 @@ export const bodySchemas = {
   PatchBody,
   LockBody: Type.Object({
     Lock: maybe(["string"]),
-    For: maybe(["number"], { description: "Seconds, 1–3600; default 30." }),
+    For: leaseTime,
     Details: json("Any JSON; the next holder sees it as LastDetails."),
     Paused: maybe(["boolean"], { description: "Take the state also if it is paused. It stays paused." }),
   }),

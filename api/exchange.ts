@@ -30,6 +30,7 @@ import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./bodies.js";
 import type { Target } from "./wire/commands.js";
+import { unitWarnings } from "./wire/units.js";
 import { pathChan, refuse, stateId } from "./wire/values.js";
 import { SlctError } from "../protocol/errors.js";
 
@@ -208,6 +209,7 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
   await giveWay(exchange);
   const { body, ignored } = readBody(name, bytes, limits);
   warnIgnored(inner?.warnings ?? res, ignored);
+  for (const warning of unitWarnings(name, body)) warn(inner?.warnings ?? res, warning);
   await giveWay(exchange);
   return body;
 }

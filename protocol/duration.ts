@@ -48,3 +48,23 @@ export function parseDuration(text: string): number | undefined {
   if (at < trimmed.length || at === 0) return undefined;
   return written.startsWith("-") ? -exact : exact;
 }
+
+/**
+ * Why a duration is refused although {@link parseDuration} can read it: some people write `1M` for a month. In `1H30M`, `5M30S` and
+ * `PT5M` the letter can only mean minutes. What earlier releases have stored is still read as minutes.
+ */
+export function ambiguityOf(duration: unknown): string | undefined {
+  const [, amount] = (typeof duration === "string" && capitalM.exec(duration)) || [];
+  if (amount === undefined) return undefined;
+  return `"${amount}M" could mean minutes or months. For minutes write "${amount}m". ${calendarAdvice}`;
+}
+
+/** What to say about a text that is no duration, if it has months or years. */
+export function adviceFor(duration: unknown): string | undefined {
+  return typeof duration === "string" && calendarUnit.test(duration) ? calendarAdvice : undefined;
+}
+
+const capitalM = /^\s*[+-]?\s*(\d+(?:\.\d+)?)\s*M(?![a-zA-Z])(?!\s*[\d.]+\s*[mM]?[sS])/;
+const calendarUnit = /\d\s*(mo|y)|^\s*p[^t]*m/i;
+const calendarAdvice =
+  "Months and years have no fixed length: wait for a date, as with p.at, or give a schedule a cron expression";

@@ -85,7 +85,7 @@ export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | 
     Own: [...ownChannels(id), ...(isHistoryLink(input) ? [namespaceOf(id) + input.chan] : [])],
     ...(labels && { Labels: labels }),
     ...(priority && { Priority: priority }),
-    ...(Callback && { Callback }),
+    ...(Callback && { Callback: withUnit(Callback) }),
   };
 }
 
@@ -160,4 +160,10 @@ function msOf(time: number | string): number {
   // The service also takes the name of a zone in brackets, and an offset without minutes.
   // eslint-disable-next-line no-restricted-globals -- it reads no clock
   return Date.parse(time.replace(/^\s+|(\[.*)?\s*$/g, "").replace(/[+-]\d\d$/, "$&:00"));
+}
+
+/** Responses have the time of the retries as a bare number, which gets a warning in a request. */
+function withUnit(callback: CallbackBody): CallbackBody {
+  const time = callback.Retry?.For;
+  return typeof time === "number" ? { ...callback, Retry: { ...callback.Retry, For: `${time}ms` } } : callback;
 }

@@ -24,7 +24,7 @@ import { watchHangUp } from "../hang-ups.js";
 import { lightened } from "../memory/lightened.js";
 import { listChunks, type Chunk } from "../wire/json-writer.js";
 import { present } from "../../protocol/frozen/present.js";
-import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../wire/query.js";
+import { leaseMsOf, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../wire/query.js";
 import { namedWorkerOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
@@ -63,7 +63,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
 export async function lockState(exchange: Exchange): Promise<Reply> {
   const { id, given } = targetOf(exchange);
   const body = await bodyOf(exchange, "LockBody");
-  const forMs = Math.round(clamp(body.For ?? ranges.lease.default, ranges.lease) * 1000);
+  const forMs = leaseMsOf(body.For);
   await reachMinIndex(exchange);
   const command = lockCommand(body, { id, given, forMs });
   const committed = await submit(exchange, { ...command, worker: workerOf(exchange.req) });

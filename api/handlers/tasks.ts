@@ -9,7 +9,7 @@ import type { Service } from "../../runs/service.js";
 import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { lockOf } from "../wire/commands.js";
 import { errorOf } from "../wire/errors.js";
-import { clamp, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
+import { leaseMsOf, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
 import { valueOf } from "../wire/runs.js";
 import { afterMs } from "../wire/times.js";
 import { refuse } from "../wire/values.js";
@@ -35,7 +35,7 @@ export const pollQueue: RunHandler = async (exchange, service) => {
 
 export const beatTask: RunHandler = async (exchange, service) => {
   const { Lock, Details, For, KeepAlive } = await neededBodyOf(exchange, "HeartbeatBody");
-  const forMs = Math.round(clamp(For ?? ranges.lease.default, ranges.lease) * 1000);
+  const forMs = leaseMsOf(For);
   const beat = {
     lock: lockIn(exchange, Lock),
     details: valueOf(Details, "Details"),

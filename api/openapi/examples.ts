@@ -35,7 +35,7 @@ export const examples: Readonly<Partial<Record<BodyName, object>>> = {
   FailBody: { Lock: "17-4f1c", Error: { Message: "the scanner is busy", Code: "busy" }, RetryAfter: "30s" },
   ReleaseBody: { Lock: "17-4f1c" },
   PatchBody: { Data: { step: "ship" }, Add: [{ ID: "2", Cases: [{ Op: 1, Chan: "shipped/17" }] }] },
-  LockBody: { For: 60 },
+  LockBody: { For: "1m" },
   PauseBody: { Reason: "the shop is closed" },
   ResumeAllBody: { Prefix: "order-", Limit: 100 },
   BufferBody: { Buffer: 10 },

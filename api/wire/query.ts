@@ -2,11 +2,12 @@
  * Reads the query and the headers of a request. Numbers out of range are clamped; a text that is not a number is
  * refused.
  */
+import { parseDuration } from "../../protocol/duration.js";
 import type { IncomingMessage } from "node:http";
 import { nearest } from "../../protocol/near.js";
 import { present } from "../../protocol/frozen/present.js";
 import { readServes, servesLengthMax } from "../../protocol/serves.js";
-import { instantMs } from "./times.js";
+import { afterMs, instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";
 import { noVersion, type Preconditions } from "./commands.js";
 
@@ -88,9 +89,18 @@ export const ranges = {
   limit: { min: 1, max: 1000, default: 100 },
 } as const satisfies Record<string, Range>;
 
-/** A time in seconds, decimals allowed, as milliseconds. */
+/** A duration with its unit, or seconds with decimals, as milliseconds. */
 export function msOf(query: Query, name: "wait" | "lease" | "delay" | "older"): number {
-  return Math.round(numberOf(query, name, ranges[name]) * 1000);
+  const text = query.get(name) ?? "";
+  const hasUnit = parseDuration(text) !== undefined;
+  const seconds = hasUnit ? afterMs(text, name) / 1000 : numberOf(query, name, ranges[name]);
+  return Math.round(clamp(seconds, ranges[name]) * 1000);
+}
+
+/** `For` of a lease: a duration with its unit, or seconds. */
+export function leaseMsOf(time: number | string | null | undefined): number {
+  const seconds = typeof time === "string" ? afterMs(time, "For") / 1000 : time;
+  return Math.round(clamp(seconds ?? ranges.lease.default, ranges.lease) * 1000);
 }
 
 /** A number, decimals allowed, clamped. */

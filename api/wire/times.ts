@@ -2,7 +2,7 @@
  * Reads instants and durations. They are rounded up to whole milliseconds, so that no timer fires early. `where` names the
  * value in error messages.
  */
-import { parseDuration } from "../../protocol/duration.js";
+import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { isWhole, refuse } from "./values.js";
 
 /** The last instant that a `Date` can hold: the year 275760. */
@@ -35,10 +35,12 @@ export function unixSecondsMs(value: unknown, where: string): number {
 export function afterMs(value: unknown, where: string): number {
   const ms = typeof value === "string" && value.length <= textLengthMax ? parseDuration(value) : value;
   if (typeof ms !== "number") {
-    return refuse(
-      `${where} must be milliseconds or a duration such as "500ms", "1h30m", "5 min", "7 days". It is ${shown(value)}.`,
-    );
+    const advice = adviceFor(value);
+    const rule = `${where} must be a number or a duration such as "500ms", "1h30m", "5 min", "7 days"`;
+    return refuse(`${rule}. It is ${shown(value)}.${advice === undefined ? "" : ` ${advice}.`}`);
   }
+  const ambiguity = ambiguityOf(value);
+  if (ambiguity !== undefined) refuse(`${where}: ${ambiguity}.`);
   if (ms > afterMsMax) refuse(`${where} is longer than a thousand years.`);
   return Math.max(0, Math.ceil(ms));
 }

@@ -136,10 +136,11 @@ def _start_options(
     priority: int | None,
     headers: Mapping[str, str] | None,
 ) -> dict[str, Any]:
+    timeout_ms = milliseconds(timeout)
     return given(
         CodeVersion=None if version is None else str(version),
         StartAt=instant(start_at),
-        Timeout=milliseconds(timeout),
+        Timeout=None if timeout_ms is None else f"{timeout_ms}ms",
         Labels=encode(labels, "labels"),
         Priority=priority,
         Headers=encode(headers, "headers"),

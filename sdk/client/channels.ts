@@ -4,7 +4,7 @@
 import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
 import { readSelected, recv, send, type Case, type CaseOptions, type Cases, type Selected } from "../values/cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
-import type { Duration } from "../values/duration.js";
+import { unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
 import { isSlctError, SlctError, unless } from "../values/errors.js";
 import { inLegs, pages } from "./request.js";
@@ -58,6 +58,7 @@ function plainCalls(requester: Requester) {
   }
 
   async function runCases(cases: readonly Case<unknown>[], options: SelectOptions): Promise<ResultOut> {
+    for (const one of cases) unambiguous(one.duration);
     for (const one of cases) await one.check?.();
     const Choice = options.choice;
     return run(cases, options, (elapsedMs) => ({

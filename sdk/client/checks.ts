@@ -7,7 +7,8 @@ import type { StartAndTellOptions, TellOptions } from "./inboxes.js";
 import { SlctError } from "../values/errors.js";
 import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.js";
 import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
-import { carriedBy, isRecord, problemsOf, shown, warningsAbout, type Kinds, type KindsOf } from "../values/options.js";
+import { carriedBy, isRecord, problemsOf, shown, slipsOf, warningsAbout } from "../values/options.js";
+import type { Kinds, KindsOf } from "../values/options.js";
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
@@ -203,7 +204,7 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
     const one = (...args: unknown[]) => {
       try {
         if (first) args[0] = first(where, args[0], args[at], args[1]);
-        for (const problem of problemsOf(args[at], kinds)) {
+        for (const problem of slipsOf(args[at], kinds)) {
           if (narrowing && (problem.name === narrowing || problem.name === "")) throw refusal(where, problem.text);
           warn(`${where}: ${problem.text}`);
         }

@@ -3,7 +3,7 @@
  */
 import { firstVersion, has, type Feature } from "../../protocol/frozen/features.js";
 import { parseDuration } from "../../protocol/duration.js";
-import { durationMs, limitMs, type Duration } from "../values/duration.js";
+import { durationMs, limitMs, unambiguous, type Duration } from "../values/duration.js";
 import type { SlctError } from "../values/errors.js";
 import type { Answer } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
@@ -119,7 +119,7 @@ export class Requester {
   /** A point in time as the API takes it. A duration counts back from now. */
   instant(time: Date | number | string | undefined): number | string | undefined {
     if (typeof time !== "string") return time?.valueOf();
-    const agoMs = parseDuration(time);
+    const agoMs = parseDuration(unambiguous(time));
     return agoMs === undefined ? time : Math.max(0, Math.floor(this.transport.clock.now() - agoMs));
   }
 

@@ -25,10 +25,10 @@ import { readAs } from "../../protocol/format.js";
 import { labelOf } from "../../protocol/operation.js";
 import { startSelect } from "../../protocol/run.js";
 import { inRound, Random } from "../../protocol/random.js";
-import { isLimit } from "../values/duration.js";
+import { durationMs, isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
-import { problemsOf, type Kinds } from "../values/options.js";
+import { slipsOf, type Kinds } from "../values/options.js";
 import { causedBy } from "./thrown.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, processes } from "./effects.js";
@@ -125,7 +125,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
         };
         try {
           tell(run, outer);
-          if (isLimit(timeout)) p.after(timeout).then(late, () => undefined);
+          if (isLimit(timeout)) p.after(durationMs(timeout)).then(late, () => undefined);
           beginPart(own);
           const value = await body(p);
           passSpawns(run, own);
@@ -174,7 +174,7 @@ function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
 /** The name of a step may have a number or an ID, so `what` does not count for whether a warning is new. */
 function check({ settings }: Instance, what: string, options: unknown, kinds: Kinds): void {
   const { name } = settings.process;
-  for (const { text } of problemsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
+  for (const { text } of slipsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
 }
 
 function chance(scope: Scope, instance: Instance): Pick<ProcessContext, "random" | "uuid"> {

@@ -28,6 +28,7 @@ import { selectOf, take } from "../values/take.js";
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
+import { checkTimer } from "./durations.js";
 import { callSite, placeOf, withOrigin } from "./guard.js";
 import type { Instance } from "./instance.js";
 
@@ -73,7 +74,10 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       };
       return alone({ ...cases.after(duration), check }, nothing);
     },
-    deadline: (duration) => alone(cases.at(deadlineStart(instance.run, scope) + durationMs(duration)), nothing),
+    deadline: (duration) => {
+      checkTimer(instance, duration);
+      return alone(cases.at(deadlineStart(instance.run, scope) + durationMs(duration)), nothing);
+    },
     at: (time) => alone(cases.at(time), nothing),
     sleep: async (duration) => void (await select({ slept: cases.after(duration) })),
     async *range(chan) {
@@ -173,6 +177,7 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   for (const one of again ? [] : Object.values(some)) {
     instance.unusedSends.delete(one);
     synchronous(one.check?.(), one.label);
+    checkTimer(instance, one.duration);
   }
   const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
   if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);

@@ -20,6 +20,8 @@ export interface Case<Outcome> {
   readonly label: string;
   /** Checks the value of a send. @throws SlctError `invalid_value` */
   readonly check?: () => void | Promise<void>;
+  /** @internal Of an `after`, as it was given. */
+  readonly duration?: Duration;
   /** A timer that ends the wait for this case, in every select that it takes part in. It has the same tag. */
   readonly limit?: Case<unknown>;
   /** @throws SlctError `invalid_value`; `closed` for a send to a closed channel */
@@ -100,6 +102,7 @@ export function after(duration: Duration): Case<Fired> {
   const ms = durationMs(duration);
   return {
     body: (elapsedMs) => ({ Op: 3, After: Math.max(0, ms - elapsedMs) }),
+    duration,
     label: labelOfCase({ Op: 3 }),
     read: readFired,
   };

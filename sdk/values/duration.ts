@@ -1,7 +1,7 @@
 /**
  * Durations of the SDK: a number is milliseconds, a text is read as the API reads it.
  */
-import { parseDuration } from "../../protocol/duration.js";
+import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
 
 /** Milliseconds, or a number with a unit, or several: ms, s, m, h, d, w, or the word. */
 export type Duration = number | string;
@@ -14,9 +14,17 @@ export function durationMs(duration: Duration): number {
   const ms = typeof duration === "number" ? duration : (parseDuration(duration) ?? NaN);
   if (!Number.isFinite(ms) || ms < 0) {
     const given = typeof duration === "string" ? JSON.stringify(duration) : String(duration);
-    throw new RangeError(`not a duration: ${given}`);
+    const advice = adviceFor(duration);
+    throw new RangeError(`not a duration: ${given}${advice === undefined ? "" : `. ${advice}`}`);
   }
   return Math.round(ms);
+}
+
+/** For a duration that nothing has stored yet. @throws RangeError for one such as "1M" */
+export function unambiguous<D extends Duration | undefined>(duration: D): D {
+  const ambiguity = ambiguityOf(duration);
+  if (ambiguity !== undefined) throw new RangeError(ambiguity);
+  return duration;
 }
 
 /** The duration of a limit. Infinity means that there is none. @throws RangeError */

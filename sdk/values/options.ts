@@ -3,7 +3,7 @@
  *
  * Messages repeat a text only if it should be a duration or one of some words, so they never have a secret.
  */
-import { parseDuration } from "../../protocol/duration.js";
+import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { nearest } from "../../protocol/near.js";
 
 /** What the value of an option must be. */
@@ -12,6 +12,8 @@ export interface Kind {
   readonly is: string;
   readonly fits: (value: unknown) => boolean;
   readonly showsText?: true;
+  /** Why a value that fits may be a mistake. It keeps its meaning. */
+  readonly doubt?: (value: unknown) => string | undefined;
   /** Other options count as absent if they are undefined. */
   readonly isRequired?: true;
   /** For a value that is an object of options itself, or a list of them. */
@@ -71,7 +73,12 @@ export const texts = kind(
   "an object whose values are texts",
   (value) => isRecord(value) && !(value instanceof Map) && Object.values(value).every(anyText.fits),
 );
-export const duration: Kind = { is: `a duration such as "30s"`, fits: (value) => msOf(value) >= 0, showsText: true };
+export const duration: Kind = {
+  is: `a duration such as "30s"`,
+  fits: (value) => msOf(value) >= 0,
+  showsText: true,
+  doubt: ambiguityOf,
+};
 export const timeLimit: Kind = { ...duration, is: `a duration above 0, such as "30s"`, fits: (one) => msOf(one) > 0 };
 export const time = kind(
   "a date, unix ms, or a text with a time",
@@ -113,7 +120,23 @@ export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[]
 
 function wrong(name: string, value: unknown, { is, showsText }: Kind): Problem {
   const given = showsText && typeof value === "string" ? JSON.stringify(value.slice(0, shownMax)) : shown(value);
-  return { name, text: `\`${name}\` must be ${is}, not ${given}` };
+  const advice = showsText && adviceFor(value);
+  return { name, text: `\`${name}\` must be ${is}, not ${given}${advice ? `. ${advice}` : ""}` };
+}
+
+/** For a caller that only warns: the problems, and the values that fit but may be a mistake. */
+export function slipsOf(options: unknown, kinds: Kinds): Problem[] {
+  return [...problemsOf(options, kinds), ...doubtsOf(options, kinds, "")];
+}
+
+function doubtsOf(options: unknown, kinds: Kinds, path: string): Problem[] {
+  if (!isRecord(options)) return [];
+  return Object.entries(options).flatMap(([name, value]) => {
+    const doubt = kinds[name]?.doubt?.(value);
+    if (doubt !== undefined) return { name: path + name, text: `\`${path}${name}\` counts as minutes: ${doubt}` };
+    const members = kinds[name]?.members;
+    return members ? doubtsOf(value, members, `${path}${name}.`) : [];
+  });
 }
 
 const shownMax = 40;
@@ -141,7 +164,7 @@ function unknown(name: string, kinds: Kinds, path: string): Problem {
 
 /** A warning for each problem. @param where the call or definition, such as `client.start` */
 export function warningsAbout(where: string, options: unknown, kinds: Kinds): string[] {
-  return problemsOf(options, kinds).map(({ text }) => `${where}: ${text}`);
+  return slipsOf(options, kinds).map(({ text }) => `${where}: ${text}`);
 }
 
 /** Copies of an object keep a symbol, and JSON leaves it out. `import` and `require` get the same one. */

@@ -5,6 +5,7 @@ import type { Admitted } from "../../protocol/admission.js";
 import type { RestBody } from "../../protocol/requests.js";
 import type { RunningData } from "../../protocol/run.js";
 import type { LimitNotices } from "../interpreter/for-worker.js";
+import { durationMs } from "../values/duration.js";
 import { demandsOf } from "./admission.js";
 import type { Runtime } from "./runtime.js";
 
@@ -41,7 +42,7 @@ export class Notices {
       this.#runtime.warn(`${data.process} has no limit${name ? ` ${name}` : ""}, so a step cannot hold its queue`);
     for (const { Limit, Key } of ms > 0 ? demands.map(({ need }) => need) : []) {
       const before = this.#rests.find((rest) => rest.Limit === Limit);
-      const For = Math.max(Math.min(Math.ceil(ms), holdMsMax) / 1000, Number(before?.For ?? 0));
+      const For = `${Math.max(Math.min(Math.ceil(ms), holdMsMax), durationMs(before?.For ?? 0))}ms`;
       this.#rests = [...this.#rests.filter((rest) => rest !== before), { Limit, Key, For }];
     }
   }

@@ -4,7 +4,7 @@
 import { isIPv6 } from "node:net";
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import type { Address } from "../../raft/types.js";
-import { parseDuration } from "../../protocol/duration.js";
+import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { member } from "../option-kinds.js";
 import { UsageError } from "./errors.js";
 
@@ -17,8 +17,14 @@ export function whole(min: number, max = 999_999_999): (text: string) => number 
 
 /** Checks a duration. It stays text, so that messages repeat what the user wrote. */
 export function time(text: string): string {
+  refuseAmbiguous(text);
   if ((parseDuration(text) ?? -1) >= 0) return text;
   throw new InvalidArgumentError("Give a number with a unit, such as 10s or 2h.");
+}
+
+function refuseAmbiguous(text: string): void {
+  if (ambiguityOf(text) === undefined) return;
+  throw new InvalidArgumentError("M could mean minutes or months. Write m for minutes, or days such as 30d.");
 }
 
 export function seconds(text: string): number {
@@ -29,6 +35,7 @@ export function seconds(text: string): number {
 export function instant(text: string): number {
   const ms = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number(text);
   if (ms > 0) return ms;
+  refuseAmbiguous(text);
   const agoMs = parseDuration(text);
   if (agoMs !== undefined && agoMs >= 0) return Math.max(0, Math.floor(Date.now() - agoMs));
   throw new InvalidArgumentError("Give a time such as 2027-01-01T00:00Z, or 1h for an hour ago.");

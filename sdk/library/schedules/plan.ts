@@ -5,7 +5,7 @@
  */
 import { labelsMax } from "../../../protocol/labels.js";
 import { nearest } from "../../../protocol/near.js";
-import { durationMs, isLimit } from "../../values/duration.js";
+import { durationMs, isLimit, unambiguous } from "../../values/duration.js";
 import { copyOfInput, storedInput } from "../../values/json.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef } from "../../values/start.js";
@@ -69,7 +69,7 @@ export function planOf<Input>(
 function checkTimes({ cron, timeZone, every, overlap = "skip", missed = "one" }: Timetable, warn: Warn): void {
   if ((cron === undefined) === (every === undefined)) throw new TypeError("A schedule needs either `cron` or `every`.");
   if (cron !== undefined && typeof cron !== "string") throw new TypeError(`\`cron\` must be a string: ${shown(cron)}.`);
-  if (every !== undefined && named("every", () => durationMs(every)) < everyMinMs)
+  if (every !== undefined && named("every", () => durationMs(unambiguous(every))) < everyMinMs)
     throw new TypeError("`every` must be a second or longer. A number is milliseconds.");
   checkChoice("`overlap` cannot be", overlap, ["skip", "queue", "cancel", "allow"]);
   checkChoice("`missed` cannot be", missed, ["one", "all", "none"]);

@@ -1,0 +1,37 @@
+/**
+ * Finds the bare numbers in a body whose field has another unit in another route: `Timeout` and `For`. They keep their meaning,
+ * and the response says how they were read.
+ */
+import type { BodyName } from "../bodies.js";
+import { ranges } from "./query.js";
+
+interface Start {
+  readonly Timeout?: unknown;
+  readonly Callback?: { readonly Retry?: { readonly For?: unknown } | null } | null;
+}
+
+interface Timed extends Start {
+  readonly Lock?: unknown;
+  readonly For?: unknown;
+  readonly Start?: Start | null;
+  readonly Rest?: readonly { readonly For: unknown }[] | null;
+}
+
+/** @returns values for the header `Slct-Warning` */
+export function unitWarnings(name: BodyName, body: object): string[] {
+  const { Timeout, Callback, Lock, For, Start, Rest } = body as Timed;
+  return [
+    ...bare("Timeout", Timeout, name === "DefinitionBody" ? "s" : "ms"),
+    ...bare("Start.Timeout", Start?.Timeout, "ms"),
+    // The holder of a lease sends back the callback that it has got.
+    ...bare("Callback.Retry.For", Lock == null && Callback?.Retry?.For, "ms"),
+    ...bare("Start.Callback.Retry.For", Start?.Callback?.Retry?.For, "ms"),
+    ...(Rest ?? []).flatMap((rest) => bare("Rest.For", rest.For, "s")),
+    // Workers of every release renew their leases in seconds. Only a number beyond the longest lease looks like milliseconds.
+    ...bare("For", typeof For === "number" && For > ranges.lease.max && For, "s"),
+  ];
+}
+
+function bare(field: string, value: unknown, unit: "s" | "ms"): string[] {
+  return typeof value === "number" ? [`no-unit ${field}=${value}${unit}`] : [];
+}

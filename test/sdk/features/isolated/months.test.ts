@@ -1,0 +1,69 @@
+/**
+ * "1M" could be a minute or a month. New uses are refused, and what an earlier release has begun with it continues.
+ */
+import { expect, test } from "vitest";
+import { after } from "../../../../sdk/client.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import { process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
+import { releases } from "../../releases.js";
+
+useTestCluster({ namespace: undefined });
+
+const advice = /p\.at, or give a schedule a cron/;
+const timers: Record<string, (p: ProcessContext, time: string) => PromiseLike<unknown>> = {
+  sleep: (p, time) => p.sleep(time),
+  after: (p, time) => p.select({ late: p.after(time) }),
+  deadline: (p, time) => p.deadline(time),
+  idle: (p, time) => p.idle(time),
+};
+
+test.each(Object.entries(timers))("p.%s pauses a new run, and says how to wait for a month", async (_, wait) => {
+  const { id } = await start((p) => p.step("charge", () => 1).then(() => wait(p, "1M")), { warn: () => undefined });
+  await cluster.advance("1h");
+  expect((await cluster.client.getRun(id)).PausedReason).toMatch(advice);
+});
+
+test.each(["1M", "1 month", "2y"])("a schedule and a plain select refuse %s", async (every) => {
+  const report = process("report", { version: 1 }, () => Promise.resolve());
+  await expect(schedules(cluster.client).set("s", report, null, { every })).rejects.toThrow(advice);
+  await expect(async () => cluster.client.select({ late: after(every) })).rejects.toThrow(advice);
+});
+
+test("an option keeps its meaning, with a warning", async () => {
+  const warnings: string[] = [];
+  const run = await start((p) => p.scope((p) => p.sleep("1h"), { timeout: "5M" }), {
+    warn: (one) => warnings.push(one),
+  });
+  await expect(cluster.complete(run.result())).rejects.toMatchObject({ code: "timeout" });
+  expect(warnings[0]).toContain("`timeout` counts as minutes");
+});
+
+test.each(["30s", "150s"])("the runs and schedules of 0.4.0 continue after %s", async (time) => {
+  const counts = { charges: 0, reports: 0 };
+  const period: string = "1M";
+  const define = (make: typeof process) => [
+    make("billing", { version: 1 }, (p) =>
+      p.loop(null, async (_, p) => {
+        await p.step("charge", () => void counts.charges++);
+        await p.sleep(period);
+        return null;
+      }),
+    ),
+    make("report", { version: 1 }, (p) => p.step("report", () => void counts.reports++)),
+  ];
+  const old = releases["0.4.0"];
+  const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
+  const client = old.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time, retry });
+  const [billing, report] = define(old.process) as [never, never];
+  const worker = old.worker({ processes: [billing, report, ...old.scheduler.processes], client, clock: cluster.time });
+  cluster.guests.add(worker);
+  await client.start(billing, null);
+  await old.schedules(client).set("s", report, null, { every: period });
+  await cluster.advance(time);
+  await Promise.all([worker.stop(), cluster.advance("2s")]);
+  const before = { ...counts };
+  quietWorker({ processes: [...define(process), ...scheduler.processes] });
+  await cluster.advance("3m");
+  expect(counts).toEqual({ charges: before.charges + 3, reports: before.reports + 3 });
+});
