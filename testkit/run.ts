@@ -21,6 +21,13 @@ interface RunOptions {
   readonly failSteps: boolean | readonly string[];
 }
 
+interface Step {
+  /** The ID of its run. */
+  readonly id: string;
+  readonly name: string;
+  readonly isAtMostOnce: boolean;
+}
+
 export class Run {
   readonly plan: Plan;
   error: unknown;
@@ -82,7 +89,8 @@ export class Run {
       step: (name, run, ...options) => {
         const { id } = p.info;
         if ((p as P & OwnContext).instance.remote) this.#places.set(`"step ${name}" of ${id}`, callSite().place);
-        return p.step(name, (step) => this.#attempt(id, name, step, async (own) => run(own)), ...options);
+        const own = { id, name, isAtMostOnce: options[0]?.retry?.attempts === 1 };
+        return p.step(name, (step) => this.#attempt(own, step, async (given) => run(given)), ...options);
       },
       go: (run) => p.go((inner) => run(this.#contextOf(inner))),
       scope: (run, options) => p.scope((inner) => run(this.#contextOf(inner)), options),
@@ -93,7 +101,8 @@ export class Run {
     return extended(p, { ...own, contextOf });
   }
 
-  async #attempt<T>(id: string, name: string, step: StepContext, run: (step: StepContext) => Promise<T>): Promise<T> {
+  async #attempt<T>(own: Step, step: StepContext, run: (step: StepContext) => Promise<T>): Promise<T> {
+    const { id, name, isAtMostOnce } = own;
     const what = `"step ${name}" of ${id}`;
     const owner = this.#keys.get(step.idempotencyKey) ?? name;
     this.#keys.set(step.idempotencyKey, owner);
@@ -101,7 +110,9 @@ export class Run {
       this.takenKey ??= new Error(`${what} has the idempotency key of "step ${owner}": mark the change with p.since`);
     const { failSteps } = this.#options;
     const mayFail = typeof failSteps === "boolean" || failSteps.includes(name);
-    const code = this.#next((this.#attempts += 1), mayFail ? "sfe" : "s", what);
+    // The next worker never executes a step with one attempt. It fails the step, as after the fault `b`.
+    const codes = `${isAtMostOnce ? "" : "s"}${mayFail ? "fe" : ""}`;
+    const code = this.#next((this.#attempts += 1), codes, what);
     if (code === "e") this.#failing.add(what);
     if (code === "f" || this.#failing.has(what)) throw new Error(`${what} fails in this exploration`);
     // A worker that was taken for dead has lost its lock, so nothing that it publishes is stored.

@@ -13,7 +13,7 @@ import { createServer } from "../api/server.js";
 import { createClient, type Client, type ClientOptions } from "../sdk/client.js";
 import { codecList, type Codec } from "../sdk/values/codec.js";
 import { SlctError } from "../sdk/values/errors.js";
-import { durationMs, type Duration } from "../sdk/values/duration.js";
+import { durationMs, unambiguous, type Duration } from "../sdk/values/duration.js";
 import type { Fetch } from "../sdk/client/exchange.js";
 import { never } from "../sdk/process/step.js";
 import type { WorkerOptions } from "../sdk/worker/options.js";
@@ -25,7 +25,8 @@ import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
 import { chanceOf } from "./plan.js";
 import { TestValueStore } from "./value-store.js";
-import { nextMillisecond, nextTurn, processorMs, VirtualTime } from "./virtual-time.js";
+import { nextMillisecond, nextTurn, processorMs, realMs, VirtualTime } from "./virtual-time.js";
+import { WorkerClock } from "./worker-clock.js";
 
 /** Options of {@link createTestCluster}. */
 export interface TestClusterOptions {
@@ -70,6 +71,8 @@ export interface TestWorker extends Worker {
 
 /** The most processor time in which the cluster must become quiet, ms. Real time would depend on the load of the machine. */
 const quietWithinMs = 30_000;
+/** A longer turn of the event loop does not count for the limits of steps: a debugger may have stopped the process. */
+const turnMsMax = 100;
 /** The cluster is quiet after so many turns of the event loop without activity. */
 const quietTurns = 4;
 /** Further turns in which code that waited for quiet may begin something new. */
@@ -97,7 +100,8 @@ export class TestCluster {
   readonly #node: MemoryNode;
   readonly #memory: MemoryFetch;
   readonly #store: TestValueStore | undefined;
-  readonly #workers = new Set<TestWorker>();
+  readonly #workers = new Map<TestWorker, WorkerClock>();
+  readonly #clocks = new Set<WorkerClock>();
   readonly #options: TestClusterOptions;
   /** Calls of codecs and of {@link onRequest} that have not ended. Time waits for them. */
   #held = 0;
@@ -180,7 +184,8 @@ export class TestCluster {
     if (guard !== "off") for (const text of [...workflows, ...processes].flatMap(codeWarnings)) reports.advise(text);
     const client = this.#client({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
-    const inner = worker({ guard: "throw", ...replayed, ...options, client, clock: this.time });
+    const clock = this.newWorkerClock();
+    const inner = worker({ guard: "throw", ...replayed, ...options, client, clock });
     const started: TestWorker = {
       get running() {
         return life.signal.aborted ? 0 : inner.running;
@@ -189,33 +194,53 @@ export class TestCluster {
       stopped: inner.stopped,
       kill: () => {
         this.#workers.delete(started);
+        this.#clocks.delete(clock);
         life.abort();
       },
     };
-    this.#workers.add(started);
+    this.#workers.set(started, clock);
     return started;
   }
 
+  /** @internal */
+  newWorkerClock(): WorkerClock {
+    const clock = new WorkerClock(this.time);
+    this.#clocks.add(clock);
+    return clock;
+  }
+
+  /** @internal The running steps have taken so much more real time. @returns whether one of them has exceeded a limit in it */
+  addRealTime(ms: number): boolean {
+    return Array.from(this.#clocks, (clock) => clock.addRealTime(ms)).includes(true);
+  }
+
   /**
-   * Waits until the cluster is quiet: no process runs, and all open requests wait for an event.
+   * Waits until the cluster is quiet: no process runs, and all open requests wait for an event. It does not wait for a step that
+   * has exceeded its `timeout` or `heartbeat` in real time.
    * @throws Error after 30 s of processor time
    */
   async untilQuiescent(): Promise<void> {
     const { isRemote } = this.#options;
-    const end = isRemote ? Infinity : processorMs() + quietWithinMs;
+    let end = isRemote ? Infinity : processorMs() + quietWithinMs;
     for (let quiet = 0; quiet < quietTurns;) {
+      const beganMs = realMs();
       await nextTurn();
-      const running = [...this.#workers, ...this.guests].reduce((sum, one) => sum + one.running, 0);
+      const running = this.#awaitedRuns();
       const requests = this.#memory.active + this.#held - this.#node.parked;
-      quiet = requests <= 0 && (running === 0 || this.#store?.isAwaited) ? quiet + 1 : 0;
+      const isIdle = requests <= 0 && !this.time.isBusy;
+      quiet = isIdle && (running === 0 || this.#store?.isAwaited) ? quiet + 1 : 0;
+      // The other program reports its real time, because only it knows when a debugger has stopped it.
+      if (!isRemote && isIdle && quiet === 0) this.addRealTime(Math.min(realMs() - beganMs, turnMsMax));
       if (isRemote && this.#isClosed) return;
       // The other program needs the processor.
       if (isRemote && requests <= 0 && running > 0) await nextMillisecond();
-      if (quiet === 0 && processorMs() > end) {
+      if (quiet > 0 || processorMs() <= end) continue;
+      if (!this.addRealTime(Infinity)) {
         throw new Error(
           `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are answered`,
         );
       }
+      end = processorMs() + quietWithinMs;
     }
   }
 
@@ -224,7 +249,7 @@ export class TestCluster {
     this.#advancing += 1;
     try {
       await this.untilQuiescent();
-      const end = this.time.now() + durationMs(duration);
+      const end = this.time.now() + durationMs(unambiguous(duration));
       for (let next = this.time.nextMs; next !== undefined && next <= end; next = this.time.nextMs) {
         this.time.step(next);
         await this.untilQuiescent();
@@ -276,10 +301,17 @@ export class TestCluster {
   /** Ends the cluster. Open requests fail with `unreachable`. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const one of this.#workers) one.kill();
+    for (const one of this.#workers.keys()) one.kill();
     this.#node.close();
     this.#memory.close();
     await Promise.resolve();
+  }
+
+  #awaitedRuns(): number {
+    let running = 0;
+    for (const [one, clock] of this.#workers) running += clock.awaited(one.running);
+    for (const guest of this.guests) running += guest.running;
+    return running;
   }
 
   #client(options: Partial<ClientOptions>): Client {

@@ -218,7 +218,14 @@ def test_a_step_that_never_ends_fails_the_test_unless_a_debugger_holds_it(slct_c
         return "debugged"
 
     looks, thrice, watch = [], threading.Event(), slct_cluster._control._watch
-    slct_cluster._control._watch = lambda: (watch(), looks.append(1), len(looks) == 3 and thrice.set())
+
+    async def counted():
+        await watch()
+        looks.append(1)
+        if len(looks) == 3:
+            thrice.set()
+
+    slct_cluster._control._watch = counted
     slct_cluster.patience = 0.1
     first = slct_cluster.worker([checkout], steps={charge: interaction})
     assert slct_cluster.client.start(checkout, 1).vars() == {"receipt": "debugged"}
@@ -226,6 +233,23 @@ def test_a_step_that_never_ends_fails_the_test_unless_a_debugger_holds_it(slct_c
     slct_cluster.worker([checkout], steps={charge: lambda total: slct.current_step().wait_cancelled()})
     with pytest.raises(slct.SlctError, match="A step of checkout/1 has run for"):
         slct_cluster.client.start(checkout, 1, id="1")
+
+
+@pytest.mark.parametrize(("timeout", "patience"), [(0.5, 60), (120, 2)])
+def test_a_step_that_hangs_times_out(slct_cluster, timeout, patience):
+    @slct.step(timeout=timeout, retry=slct.Retry(attempts=1))
+    def hang() -> None:
+        slct.current_step().wait_cancelled()
+
+    @slct.workflow(version=1)
+    async def hanging() -> None:
+        await hang.aio()
+
+    slct_cluster.patience = patience
+    slct_cluster.worker([hanging])
+    with pytest.raises(slct.Failure, match="took longer"):
+        slct_cluster.client.start(hanging).result()
+    assert slct_cluster.now == START + timedelta(seconds=timeout)
 
 
 def test_the_async_client(slct_cluster):

@@ -10,6 +10,8 @@ export interface Clock {
   now(): number;
   /** Calls `run` once, after `ms`. The returned function cancels it. */
   after(ms: number, run: () => void): () => void;
+  /** @internal Replaces `after` for the `timeout` and the `heartbeat` of an attempt. A test cluster must know these timers. */
+  afterLimit?(attempt: object, ms: number, run: () => void): () => void;
 }
 
 /** The longest delay of `setTimeout`, which fires at once for more. */

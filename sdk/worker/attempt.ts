@@ -12,6 +12,7 @@ import {
   type StepResult,
 } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/answers.js";
+import type { Clock } from "../client/clock.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import type { Coding } from "../values/coding.js";
 import { Failure, SlctError } from "../values/errors.js";
@@ -165,8 +166,9 @@ class Limits {
   constructor(step: OpenStep, { runner, runtime: { clock }, controller }: Attempt, said: () => Json | undefined) {
     const { timeout, heartbeat } = runner.instance.codeOf(step).options;
     this.exceeded = new Promise<never>((_, reject) => {
+      const after: Clock["after"] = (ms, run) => clock.afterLimit?.(this, ms, run) ?? clock.after(ms, run);
       const set = (limit: Duration, kind: "step" | "heartbeat", what: string) =>
-        clock.after(durationMs(limit), () => {
+        after(durationMs(limit), () => {
           const details = { Kind: kind, Details: said() ?? null };
           const error = new SlctError("timeout", `${step.is} ${what} longer than ${limit}`, { details });
           // Reject before the abort, so that an error that the step throws because of it does not count.

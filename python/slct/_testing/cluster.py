@@ -160,5 +160,6 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _watch(self) -> None:
-        self._patience.check((one for worker in self._workers for one in worker._running()), self.patience)
+    async def _watch(self) -> None:
+        running = (one for worker in self._workers for one in worker._running())
+        await self._patience.check(running, self.patience, self._control.report_real_time)

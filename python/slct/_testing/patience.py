@@ -1,9 +1,9 @@
-"""Ends a test whose step never returns. Virtual time waits for steps, so their own time limits cannot do that."""
+"""Measures the real time of steps, for which virtual time waits. A step that hangs times out, or ends the test."""
 
 import sys
 import time
 import traceback
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 
 from .._errors import SlctError
 
@@ -12,25 +12,31 @@ _STOPPED_IN = frozenset({"interaction", "do_wait_suspend", "_do_wait_suspend"})
 # After a longer gap between two looks, the test has done something else or the process has stood still.
 GAP_MAX = 2.0
 
+Report = Callable[[float | None], Awaitable[bool]]
+"""Tells the cluster of real seconds, or with None of any number. Returns whether virtual time goes on."""
+
 
 class Patience:
     def __init__(self) -> None:
         self._since: dict[object, float] = {}
         self._looked_at = 0.0
 
-    def check(self, running: Iterable[tuple[object, str]], seconds: float) -> None:
+    async def check(self, running: Iterable[tuple[object, str]], seconds: float, report: Report) -> None:
         now, attempts = time.monotonic(), dict(running)
-        if now - self._looked_at > GAP_MAX or _is_in_debugger():
+        passed, self._looked_at = now - self._looked_at, now
+        if passed > GAP_MAX or _is_in_debugger():
             self._since = {}
-        self._looked_at = now
+        has_waited = any(attempt in self._since for attempt in attempts)
         self._since = {attempt: self._since.get(attempt, now) for attempt in attempts}
-        for attempt, since in self._since.items():
-            if now - since >= seconds:
-                raise SlctError(
-                    "timeout",
-                    f"{attempts[attempt]} has run for {seconds:g} s of real time, and the test waits for it. Replace "
-                    "it with `steps=`, or raise `slct_cluster.patience`. To act while it runs, use `plain_client`",
-                )
+        late = next((attempt for attempt, since in self._since.items() if now - since >= seconds), None)
+        if has_waited and await report(passed if late is None else None):
+            self._since = {}
+        elif late is not None:
+            raise SlctError(
+                "timeout",
+                f"{attempts[late]} has run for {seconds:g} s of real time, and the test waits for it. Replace "
+                "it with `steps=`, or raise `slct_cluster.patience`. To act while it runs, use `plain_client`",
+            )
 
 
 def _is_in_debugger() -> bool:

@@ -4,14 +4,14 @@ import asyncio
 import contextvars
 import math
 import uuid
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
 from .. import _background
 from .._errors import SlctError
 from .._failover import Attempt, Failed, Response, _is_end_of_wait, read_response
-from .._request import Answer, Request, milliseconds
+from .._request import Answer, Request, given, milliseconds
 from .._settings import read_settings
 from .._transport import Transport, _to_httpx
 
@@ -70,7 +70,7 @@ class Plain(Transport):
 class Control(Plain):
     """For the test itself. The cluster is quiet after each request, and a wait moves its time."""
 
-    def __init__(self, url: str, watch: Callable[[], object] = lambda: None) -> None:
+    def __init__(self, url: str, watch: Callable[[], Awaitable[None]] | None = None) -> None:
         """`watch` is called while a request takes long, and may raise."""
         super().__init__(url)
         self._watch = watch
@@ -78,6 +78,10 @@ class Control(Plain):
 
     def call(self, route: str, **body: Any) -> Any:
         return _background.run(self._watched(super().send(Request("POST", f"/test/{route}", body=body)))).body
+
+    async def report_real_time(self, seconds: float | None) -> bool:
+        body = given(RealMs=None if seconds is None else milliseconds(seconds))
+        return bool((await super().send(Request("POST", "/test/waited", body=body))).body["Moves"])
 
     async def send(self, request: Request) -> Answer:
         if in_worker.get():
@@ -108,7 +112,8 @@ class Control(Plain):
         task = asyncio.ensure_future(sending)
         try:
             while not (await asyncio.wait([task], timeout=WATCH_EVERY))[0]:
-                self._watch()
+                if self._watch is not None:
+                    await self._watch()
             return task.result()
         finally:
             task.cancel()

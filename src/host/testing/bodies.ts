@@ -11,6 +11,7 @@ export interface Bodies {
   readonly clusters: { readonly Seed?: number; readonly LargeValues?: boolean };
   readonly "value-store": { readonly Down: boolean };
   readonly advance: { readonly For?: number };
+  readonly waited: { readonly RealMs?: number };
   readonly kill: { readonly Worker: string };
   readonly explore: {
     readonly Worker: string;
@@ -33,6 +34,7 @@ const schemas: Readonly<Record<keyof Bodies, SchemaObject>> = {
   clusters: object({ Seed: whole, LargeValues: flag }),
   "value-store": object({ Down: flag }, ["Down"]),
   advance: object({ For: whole }),
+  waited: object({ RealMs: whole }),
   kill: object({ Worker: text }, ["Worker"]),
   explore: object(
     {

@@ -35,6 +35,7 @@ export class TestServer {
   readonly #sessions = new Map<string, { readonly id: string; readonly token: string | undefined }>();
   readonly #largeValues: boolean;
   #exploration: Exploration | undefined;
+  #waitedAtMs = 0;
 
   constructor(options: Bodies["clusters"] = {}) {
     this.#largeValues = options.LargeValues ?? false;
@@ -65,6 +66,7 @@ export class TestServer {
       router.post(`/test/${name}`, async (req: Request, res) => void res.json(await answer(await readBody(name, req))));
     post("clusters", (body) => this.#addChild(body));
     post("advance", async ({ For = 0 }) => ({ Now: await this.#gateway.advance(For) }));
+    post("waited", ({ RealMs }) => ({ Moves: this.#addRealTime(RealMs ?? Infinity) }));
     post("value-store", ({ Down }) => (this.#setValueStore(Down), {}));
     post("kill", ({ Worker }) => (this.#kill(Worker), {}));
     post("explore", (body) => this.#explore(body));
@@ -81,6 +83,14 @@ export class TestServer {
     this.#children.add(child);
     child.#server.once("close", () => this.#children.delete(child));
     return { URL: await child.listen(0) };
+  }
+
+  /** @returns whether virtual time has moved since the last call, or can move now */
+  #addRealTime(ms: number): boolean {
+    const { cluster } = this.#gateway;
+    const hasMoved = cluster.time.now() !== this.#waitedAtMs;
+    this.#waitedAtMs = cluster.time.now();
+    return cluster.addRealTime(ms) || hasMoved;
   }
 
   #setValueStore(isDown: boolean): void {
@@ -121,12 +131,20 @@ export class TestServer {
 }
 
 function connectTo(cluster: TestCluster): Connect {
-  return ({ worker }, namespace) => ({
-    client: cluster.newClient({ token: "", namespace, headers: { "slct-worker": workerHeader(worker) } }),
-    clock: cluster.time,
-    watch: (driver) => {
-      cluster.guests.add(driver);
-      return () => void cluster.guests.delete(driver);
-    },
-  });
+  return ({ worker }, namespace) => {
+    const clock = cluster.newWorkerClock();
+    return {
+      client: cluster.newClient({ token: "", namespace, headers: { "slct-worker": workerHeader(worker) } }),
+      clock,
+      watch: (driver) => {
+        const guest = {
+          get running() {
+            return clock.awaited(driver.running);
+          },
+        };
+        cluster.guests.add(guest);
+        return () => void cluster.guests.delete(guest);
+      },
+    };
+  };
 }

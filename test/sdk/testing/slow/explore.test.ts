@@ -215,3 +215,14 @@ test("a plan is a text", () => {
   expect(simplerPlans(readPlan("7!3b,5l")).map(writePlan)).toEqual(["7", "7!5l", "7!3b", "0!3b,5l", "7!3b,5a"]);
   expect(simplerPlans(readPlan("0"))).toEqual([]);
 });
+
+test("no fault executes a step with one attempt twice", async () => {
+  let sent = 0;
+  const mail = process("mail", { version: 1 }, (p) => p.step("send", () => ++sent, { retry: { attempts: 1 } }));
+  async function scenario({ client }: TestCluster): Promise<void> {
+    sent = 0;
+    await client.result(await client.start(mail, null)).catch(() => undefined);
+    expect(sent).toBeLessThanOrEqual(1);
+  }
+  expect((await explore(mail, { scenario, runs: 5 })).runs).toBeGreaterThan(5);
+});
