@@ -113,7 +113,7 @@ const Need = Type.Object(
 );
 
 const Rest = Type.Object(
-  { ...pool, For: Type.Unsafe<number | string>({ type: ["number", "string"], description: 'Seconds or "90s".' }) },
+  { ...pool, For: Type.Unsafe<number | string | null>({ type: ["number", "string", "null"], description: 'Seconds or "90s". null ends the rest.' }) },
   strict,
 );
 

@@ -33,6 +33,7 @@ export async function checkNewFields(node: Node, command: Command): Promise<void
   if (isAtomic(command)) await checkFeature(node, "atomicChanges");
   if (hasEndTraits(command) || command.spawn?.some(hasEndTraits)) await checkFeature(node, "endTraits");
   if (!has(node.clusterVersion, "takes") && usesLimits(command)) await checkFeature(node, "takes");
+  if (command.rest?.some(({ forMs }) => forMs === null)) await checkFeature(node, "endedRests");
 }
 
 function usesLimits(command: PutCommand | PatchCommand): boolean {

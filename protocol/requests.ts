@@ -64,8 +64,8 @@ export interface NeedBody {
 export interface RestBody {
   readonly Limit: string;
   readonly Key?: string | null | undefined;
-  /** Seconds, or a duration such as "90s". At most a day. */
-  readonly For: number | string;
+  /** Seconds, or a duration such as "90s". At most a day. `null` ends the rest, without a `Key` that of all keys. */
+  readonly For: number | string | null;
 }
 
 /** A select, with the ID under which its result is found. */

@@ -69,7 +69,8 @@ export interface Extras {
 
 /** No take passes this key of the limit for so long. */
 export interface Rest extends Pick<Need, "limit" | "key"> {
-  readonly forMs: number;
+  /** `null` ends the rest, without a key that of all keys. From cluster version 4 on. */
+  readonly forMs: number | null;
 }
 
 /** What a state keeps across put-backs. Absent: it stays as it is. `null`: the default. From cluster version 2 on. */

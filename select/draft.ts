@@ -170,6 +170,10 @@ function blank(id: StateId, nowMs: number): OpenState {
     resumeOn: undefined,
     limit: undefined,
     places: undefined,
+    offer: undefined,
+    arrival: undefined,
+    hasLeftQueues: undefined,
+    restsEndedSeq: undefined,
     journal: undefined,
     history: undefined,
     listed: undefined,
@@ -215,6 +219,10 @@ function recordOf(now: OpenState): State {
   if (now.resumeOn !== undefined) state.resumeOn = now.resumeOn;
   if (now.limit) state.limit = now.limit;
   if (now.places) state.places = now.places;
+  if (now.offer) state.offer = now.offer;
+  if (now.arrival !== undefined) state.arrival = now.arrival;
+  if (now.hasLeftQueues) state.hasLeftQueues = true;
+  if (now.restsEndedSeq !== undefined) state.restsEndedSeq = now.restsEndedSeq;
   if (now.listed) state.listed = now.listed;
   return state;
 }

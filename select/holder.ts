@@ -5,6 +5,7 @@
 import { checkVersion, missing } from "./condition.js";
 import { openState, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
+import { releaseOffer } from "./limits/offer.js";
 import { revocation } from "./limits/place.js";
 import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
 import { handOutOf } from "./settle.js";
@@ -28,9 +29,9 @@ export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
   if (refusal) return refusal;
   abandonLease(txn, draft);
   note(txn, draft, "released");
-  if (draft.now.places)
-    txn.limits.releases.push({ draft, how: (place) => (place.phase === "delivered" ? revocation(place) : undefined) });
   draft.now.attempt = Math.max(0, draft.now.attempt - 1);
+  if (!releaseOffer(txn, draft, command.delayMs) && draft.now.places)
+    txn.limits.releases.push({ draft, how: (place) => (place.phase === "delivered" ? revocation(place) : undefined) });
   setDelay(txn, draft, command.delayMs);
   touch(draft, "state.released");
   return stateAnswer(draft);

@@ -8,6 +8,7 @@
 import type { Refusal } from "./outcome.js";
 import { touch, wake, type Draft, type OpenState } from "./draft.js";
 import { note } from "./history.js";
+import { deliverOffer } from "./limits/offer.js";
 import { deliverPlaces } from "./limits/place.js";
 import { tokenOf } from "./order.js";
 import { arm, disarm, wholeMs } from "./timer.js";
@@ -45,6 +46,7 @@ export function takeLease(txn: Txn, draft: Draft, leaseMs: number, worker: strin
   now.expiredLock = undefined;
   now.attempt += 1;
   deliverPlaces(txn, draft);
+  deliverOffer(txn, draft);
   touch(draft, "state.handed_out");
 }
 

@@ -20,6 +20,8 @@ import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./holder.js";
 import { keys } from "./keys.js";
 import { admit, sealPools } from "./limits/admit.js";
+import { reviewOffer } from "./limits/offer.js";
+import { reviewPause } from "./limits/pause.js";
 import { releaseOf } from "./limits/place.js";
 import { joinDemand, withdrawRef } from "./park.js";
 import { PendingStates, Treap, type PendingRecord } from "./pending.js";
@@ -154,6 +156,8 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
     closeAtEnd(txn, draft);
     const lost = releaseOf(draft);
     if (lost) txn.limits.releases.push(lost);
+    reviewOffer(txn, draft);
+    reviewPause(txn, draft);
     if (txn.endsStep()) yield;
   }
   if (txn.usesLimits) yield* admit(txn);

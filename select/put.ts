@@ -94,7 +94,7 @@ function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
   else {
     endTurn(txn, draft, command.hold ?? false);
     if (isForced) takeOver(txn, draft);
-    else confirmPlaces(draft);
+    else confirmPlaces(txn, draft);
     if (!command.hold) noteEnd(txn, draft, command);
   }
   const reports = applyExtras(txn, draft, { extras: command, selects: plan.added });
@@ -133,7 +133,7 @@ function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: Pu
   else note(txn, draft, "changed");
   // The place among the pending states depends on the callback and the priority.
   if ([data, journal, callback, priority].every((field) => field === undefined)) return;
-  if (draft.now.lock) confirmPlaces(draft);
+  if (draft.now.lock) confirmPlaces(txn, draft);
   abandonLease(txn, draft);
   clearDelay(txn, draft);
   takeOver(txn, draft);

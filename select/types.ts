@@ -80,6 +80,20 @@ export interface Place extends Pick<Need, "limit" | "key" | "weight">, Pick<Take
   readonly deadlineKey?: string;
 }
 
+/** The places of a run that no worker has confirmed, or the turn that it has instead (limits/offer.ts). */
+export interface Offer {
+  /** That of the select with the take. */
+  readonly seq: number;
+  readonly phase: "open" | "delivered" | "yielded" | "aside" | "left";
+  /** Where its take has stood in each queue. */
+  readonly spots: readonly { readonly pool: string; readonly rank: number; readonly position: string }[];
+  readonly sinceMs: number;
+  /** From then on, it yields to runs of other types. */
+  readonly dueMs: number;
+  /** When a worker first released the run with a delay. */
+  readonly refusedAtMs?: number;
+}
+
 /**
  * Which run a receive at a result channel means (reference.ts). `spawned`: the one that its state has spawned last.
  * `unread`: the same, but only until the state has received its result. A number: the one that had the ID at that time.
@@ -227,6 +241,14 @@ export interface State {
   /** The state is a limit. It is not removed after the retention time. From cluster version 3 on. */
   readonly limit?: Limit;
   readonly places?: readonly Place[];
+  /** From cluster version 4 on, as are the next three. */
+  readonly offer?: Offer;
+  /** Of a run that starts at a later time: the number that counts as its age when runs replace each other. */
+  readonly arrival?: number;
+  /** It was paused while its code waited in a take (limits/pause.ts). */
+  readonly hasLeftQueues?: true;
+  /** Of a limit: the rests that have begun before this sequence number are over. */
+  readonly restsEndedSeq?: number;
   /** Its journal (journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
   /** The number of its changes, and the newest of them (history.ts). From cluster version 2 on. */

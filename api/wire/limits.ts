@@ -17,7 +17,6 @@ import { isWhole, namePrefix, refuse, stateId } from "./values.js";
 /** Limits of one take, and of one `Rest`. */
 const needsMax = 16;
 const keyBytesMax = 256;
-/** Nothing ends a rest early. */
 const restMsMax = 24 * 3_600_000;
 const decoder = new TextDecoder();
 
@@ -90,7 +89,7 @@ export function parseRests(bodies: readonly RestBody[], rules: Rules): Rest[] {
   if (bodies.length > needsMax) throw new SlctError("too_many", `Rest has more than ${needsMax} items.`);
   return bodies.map((body, i) => ({
     ...parsePool(body, `Rest[${i}]`, rules),
-    forMs: spanMs(body.For, `Rest[${i}].For`, restMsMax),
+    forMs: body.For === null ? null : spanMs(body.For, `Rest[${i}].For`, restMsMax),
   }));
 }
 

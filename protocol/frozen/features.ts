@@ -200,6 +200,19 @@ export const features = {
     refusal: "A select can have the Choice timely",
     without: "If a workflow finds both a stored value and an overdue deadline, either can win.",
   },
+  offers: {
+    since: 4,
+    before: "off",
+    without:
+      "A run that no worker has begun keeps its place at a limit, and one that a worker releases loses its turn. A paused run gets the place of a take.",
+  },
+  endedRests: {
+    since: 4,
+    before: "refuse",
+    fields: ["Rest[].For"],
+    refusal: "A rest can be ended",
+    without: "This applies only to `null`. `slct limit release` cannot end a hold.",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

@@ -33,6 +33,8 @@ export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut 
 /** Whether only the end of one of its partners lets this take pass. */
 export function waitsOnlyForHolders(reader: Reader, { Limit, Partners }: WaitOut): boolean {
   if (Limit === undefined || Limit.Period !== undefined || Limit.RestsUntil !== undefined) return false;
+  // With nothing in use, it waits for the turn of a run that no worker has seen.
+  if (Limit.InUse === 0) return false;
   const places = Partners.flatMap(({ ID = "" }) => reader.state(ID)?.places ?? []);
   const held = places.filter(({ limit, key }) => limit === Limit.ID && key === Limit.Key);
   return Limit.Count !== 0 && held.reduce((sum, { weight = 1 }) => sum + weight, 0) === Limit.InUse;

@@ -4,6 +4,7 @@
  * All of it happens after the last possible refusal of the entry, because it changes an index in memory.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
+import type { Rest } from "../command.js";
 import { openState } from "../draft.js";
 import { closeIfOpen } from "../end.js";
 import { keys } from "../keys.js";
@@ -12,11 +13,14 @@ import { arm } from "../timer.js";
 import type { Steps, Txn } from "../txn.js";
 import type { Need, StateId } from "../types.js";
 import { firstRow, lastRow, listKey, nextQueue, type Row } from "./lists.js";
-import { removeMember } from "./members.js";
+import { memberOf, removeMember } from "./members.js";
+import { dropEnded, patienceMs, yieldOffer } from "./offer.js";
 import { release } from "./place.js";
 import { boundOf, changePool, isExceeded, isStopped, openPool, opensAt, sealPool, type PoolDraft } from "./pool.js";
-import { arrive, currentNeed, pass, stepBack, takerOf, withdrawTicket } from "./ticket.js";
+import { arrive, currentNeed, pass, sendToWorker, stepBack, takerOf, withdrawTicket } from "./ticket.js";
+import { contestAt, nextInTurn, offerBehind, ticketOf } from "./turns.js";
 import { poolId, type PoolId, type Ticket } from "./types.js";
+import type { Taker } from "./work.js";
 
 /** Moves of takes in one entry. A deadline continues the work. */
 export const movesMax = 200;
@@ -26,10 +30,7 @@ const keysMax = 100;
 /** Those who wait are served before each new take, so a state that frees a place and takes again does not overtake them. */
 export function* admit(txn: Txn): Steps<void> {
   const { releases, rests, changed, woken, arrivals, withdrawn, due } = txn.limits;
-  for (const rest of rests) {
-    const pool = changePool(txn, poolId(rest));
-    pool.restsUntilMs = Math.max(pool.restsUntilMs, txn.nowMs + rest.forMs);
-  }
+  for (const rest of rests) applyRest(txn, rest);
   for (const one of releases) {
     release(txn, one);
     if (txn.endsStep()) yield;
@@ -42,19 +43,55 @@ export function* admit(txn: Txn): Steps<void> {
     const [gone, pool] = [withdrawn.pop(), moves < movesMax ? due.values().next().value : undefined];
     if (gone !== undefined) withdrawTicket(txn, gone);
     else if (pool === undefined) {
-      const taker = next.next().value;
-      if (taker === undefined) return;
-      arrive(txn, taker);
+      if (!proceed(txn, next)) return;
     } else if (serve(txn, pool)) moves += 1;
     else due.delete(pool);
   }
 }
 
+/** Does the next thing that waits until the queues are served. @returns false if there is none */
+function proceed(txn: Txn, arrivals: Iterator<Taker, undefined>): boolean {
+  const { unchecked, ended } = txn.limits;
+  const seq = unchecked.pop();
+  if (seq !== undefined) {
+    const waiting = txn.get<Ticket>(keys.ticket(seq));
+    if (waiting) sendToWorker(txn, waiting);
+    return true;
+  }
+  const taker = arrivals.next().value;
+  if (taker) {
+    arrive(txn, taker);
+    return true;
+  }
+  const draft = ended.keys().next().value;
+  if (draft) dropEnded(txn, draft);
+  return draft !== undefined;
+}
+
+/** The end of the rests is noted in the limit, because the engine cannot list all its keys. */
+function applyRest(txn: Txn, rest: Rest): void {
+  if (rest.forMs !== null) {
+    const pool = changePool(txn, poolId(rest));
+    pool.restsUntilMs = Math.max(pool.restsUntilMs, txn.nowMs + rest.forMs);
+    if (txn.has("endedRests")) pool.restSeq = txn.nextSeq();
+    return;
+  }
+  const limit = rest.key === undefined ? openState(txn, rest.limit) : undefined;
+  if (limit?.now.limit) {
+    limit.now.restsEndedSeq = txn.nextSeq();
+    limit.quiet = true;
+    txn.limits.changed.push({ limit: limit.id });
+  }
+  changePool(txn, poolId(rest)).restsUntilMs = 0;
+}
+
 export function sealPools(txn: Txn): void {
   for (const pool of txn.limits.pools.values()) {
     if (!pool.changed) continue;
-    const first = firstRow(txn, "queue", pool.id);
-    sealPool(txn, pool, first && currentNeed(ticketOf(txn, first)));
+    const first = nextInTurn(txn, pool.id);
+    const contest = first && !isStopped(pool, txn.nowMs) ? contestAt(txn, pool.id) : undefined;
+    const yieldsAtMs = Math.max(txn.nowMs, contest?.dueMs ?? Infinity);
+    sealPool(txn, pool, first && currentNeed(ticketOf(txn, first)), yieldsAtMs);
   }
 }
 
@@ -68,14 +105,16 @@ function reconsider(txn: Txn, limit: StateId, after: PoolId | undefined): void {
 
 /** Makes one move at a pool. @returns false if there is none */
 function serve(txn: Txn, pool: PoolDraft): boolean {
-  const first = firstRow(txn, "queue", pool.id);
-  if (first === undefined || isStopped(pool, txn.nowMs)) return false;
+  if (pool.waiting === 0 || isStopped(pool, txn.nowMs)) return false;
   if (pool.replacing > 0 && pool.members > (boundOf(pool).count ?? Infinity)) {
     replaceOldest(txn, pool.id);
     return true;
   }
+  const first = nextInTurn(txn, pool.id);
+  if (first === undefined) return false;
   const ticket = ticketOf(txn, first);
-  if (opensAt(pool, currentNeed(ticket), txn.nowMs) > txn.nowMs) return displace(txn, pool.id, first);
+  if (opensAt(pool, currentNeed(ticket), txn.nowMs) > txn.nowMs)
+    return displace(txn, pool.id, first) || takeOffer(txn, pool.id, first);
   const lost = ticket.needs.slice(0, ticket.ranks.length - 1).find((need) => isVoid(txn, need));
   // The worst claim goes first, because the lower limit may still have room for this one.
   if (lost) return displace(txn, poolId(lost));
@@ -99,6 +138,24 @@ function displace(txn: Txn, pool: PoolId, first?: Row): boolean {
   return true;
 }
 
+/**
+ * An offer yields to a take that comes before it in the order. If no worker has come for it, it also yields to a run of another
+ * type that can begin. Only a worker can show that, or an outage of all workers would change the order.
+ */
+function takeOffer(txn: Txn, pool: PoolId, first: Row): boolean {
+  const worse = offerBehind(txn, pool, first);
+  if (worse) {
+    yieldOffer(txn, worse);
+    return true;
+  }
+  const contest = contestAt(txn, pool);
+  if (contest === undefined || contest.dueMs > txn.nowMs) return false;
+  const { yields, checkedAtMs = -Infinity } = contest.rival;
+  if (yields === undefined || txn.nowMs < checkedAtMs + patienceMs.min) yieldOffer(txn, contest.state);
+  else sendToWorker(txn, contest.rival);
+  return true;
+}
+
 /** A take that waits ends at once. A holder is told by its channel, and keeps its place until it ends. */
 function replaceOldest(txn: Txn, pool: PoolId): void {
   const oldest = firstRow(txn, "members", pool);
@@ -108,12 +165,6 @@ function replaceOldest(txn: Txn, pool: PoolId): void {
   const draft = openState(txn, txn.get<StateId>(listKey("members", pool) + oldest.position) ?? "");
   const place = draft?.now.places?.find(({ seq }) => seq === oldest.seq);
   invariant(draft && place?.evict, "a member without a ticket has a place");
-  removeMember(txn, pool, { age: draft.now.life ?? 0, seq: place.seq });
+  removeMember(txn, pool, memberOf(draft.now, place));
   closeIfOpen(txn, draft, place.evict);
-}
-
-function ticketOf(txn: Txn, { seq }: Row): Ticket {
-  const ticket = txn.get<Ticket>(keys.ticket(seq));
-  invariant(ticket, "a row outlived its ticket");
-  return ticket;
 }

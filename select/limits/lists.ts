@@ -1,5 +1,5 @@
 /**
- * The three sorted lists of a pool. Each row is a record whose key has its position, and whose value is the ID of its state.
+ * The sorted lists of a pool. Each row is a record whose key has its position, and whose value is the ID of its state.
  *
  * The engine cannot scan records, so it keeps the keys in memory too. That index cannot be undone: change a list only when the
  * entry can no longer be refused.
@@ -7,7 +7,7 @@
 import { keys, pad } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { StateId } from "../types.js";
-import type { PoolId, Ticket } from "./types.js";
+import type { Member, PoolId, Ticket } from "./types.js";
 
 /**
  * - `queue`: the takes that wait here, the best first.
@@ -17,7 +17,7 @@ import type { PoolId, Ticket } from "./types.js";
 export type List = "queue" | "claims" | "members";
 
 /** The beginning of the keys of all rows of a list. */
-export function listKey(list: List, pool: PoolId): string {
+export function listKey(list: List | LaneList, pool: PoolId): string {
   return keys.row(`${list}\0${pool}\0`);
 }
 
@@ -27,8 +27,8 @@ export function positionOf({ priority, ranks, seq }: Ticket, at: number): string
   return urgency + pad(ranks[at] ?? 0) + pad(seq);
 }
 
-export function agePosition({ age, seq }: Pick<Ticket, "age" | "seq">): string {
-  return pad(age) + pad(seq);
+export function agePosition({ age, arrival, seq }: Member): string {
+  return pad(arrival ?? age) + pad(seq);
 }
 
 export interface Row {
@@ -50,6 +50,56 @@ export function lastRow(txn: Txn, list: List, pool: PoolId): Row | undefined {
 function rowOf(prefix: string, key: string | undefined): Row | undefined {
   if (!key?.startsWith(prefix)) return undefined;
   return { position: key.slice(prefix.length), seq: Number(key.slice(-pad(0).length)) };
+}
+
+/**
+ * These lists have one lane for each type, in the order of the queue. From cluster version 4 on.
+ * - `lanes`: the takes of the queue once more, if the pool is shared.
+ * - `offers`: the runs that have a place, and wait for a worker.
+ * - `turns`: the runs that have yielded their place, and wait for a worker.
+ */
+export type LaneList = "lanes" | "offers" | "turns";
+
+export interface LaneRow extends Row {
+  readonly key: string;
+  readonly lane: string;
+}
+
+/** The type of the state, with its namespace and its slash. A lane is its own lane. */
+export function laneOf(state: StateId): string {
+  return state.slice(0, state.indexOf("/") + 1);
+}
+
+/** The beginning of the keys of all rows in the lane of this state. */
+export function laneKey(list: LaneList, pool: PoolId, state: StateId): string {
+  return `${listKey(list, pool)}${laneOf(state)}\0`;
+}
+
+export function firstInLane(txn: Txn, list: LaneList, pool: PoolId, lane: string): LaneRow | undefined {
+  const prefix = laneKey(list, pool, lane);
+  return laneRowOf(prefix, txn.rows.after(prefix));
+}
+
+export function lastInLane(txn: Txn, list: LaneList, pool: PoolId, lane: string): LaneRow | undefined {
+  const prefix = laneKey(list, pool, lane);
+  return laneRowOf(prefix, txn.rows.before(`${prefix}~`));
+}
+
+/** The first row of each lane. */
+export function firstsOfLanes(txn: Txn, list: LaneList, pool: PoolId): LaneRow[] {
+  const prefix = listKey(list, pool);
+  const firsts: LaneRow[] = [];
+  for (let row = laneRowOf(prefix, txn.rows.after(prefix)); row;) {
+    firsts.push(row);
+    row = laneRowOf(prefix, txn.rows.after(`${laneKey(list, pool, row.lane)}~`));
+  }
+  return firsts;
+}
+
+function laneRowOf(prefix: string, key: string | undefined): LaneRow | undefined {
+  if (!key?.startsWith(prefix)) return undefined;
+  const [lane = "", position = ""] = key.split("\0").slice(-2);
+  return { key, lane, position, seq: Number(key.slice(-pad(0).length)) };
 }
 
 /** The next pool of the limit that has a queue. */

@@ -9,7 +9,7 @@ import type { Extras } from "../command.js";
 import { disarm } from "../timer.js";
 import type { Txn } from "../txn.js";
 import type { Place, SelectSpec, StateId } from "../types.js";
-import { addMember, removeMember } from "./members.js";
+import { addMember, memberOf, removeMember } from "./members.js";
 import { addStart, changePool, isExceeded, isRate, openPool } from "./pool.js";
 import { poolId, shareOf } from "./types.js";
 import type { Fate, Release } from "./work.js";
@@ -47,7 +47,9 @@ export function spendLate(txn: Txn, { holder, as }: { readonly holder: StateId; 
 }
 
 /** The holder has stored something. So the places that its lease has delivered are in use. */
-export function confirmPlaces({ now }: Draft): void {
+export function confirmPlaces(txn: Txn, draft: Draft): void {
+  const { now } = draft;
+  if (now.offer) txn.limits.confirmed.add(draft);
   now.places &&= now.places.map((place) => (place.phase === "delivered" ? confirmed(place) : place));
 }
 
@@ -97,7 +99,7 @@ export function release(txn: Txn, { draft, how }: Release): void {
     if (place.deadlineKey !== undefined) disarm(txn, place.deadlineKey);
     if (isStart) addStart(pool, { atMs: txn.nowMs, weight });
     if (pool.holders.includes(id)) pool.holders = pool.holders.toSpliced(pool.holders.indexOf(id), 1);
-    removeMember(txn, pool.id, { age: now.life ?? 0, seq: place.seq });
+    removeMember(txn, pool.id, memberOf(now, place));
     touch(draft, "state.changed");
     return false;
   });
@@ -110,5 +112,5 @@ export function addPlace(txn: Txn, { id, now }: Draft, place: Place): void {
   const pool = changePool(txn, poolId(place));
   if (isRate(pool)) return;
   if (pool.holders.length < holdersMax) pool.holders = [...pool.holders, id];
-  if (place.evict) addMember(txn, pool.id, { state: id, age: now.life ?? 0, seq: place.seq });
+  if (place.evict) addMember(txn, pool.id, memberOf(now, place));
 }

@@ -37,6 +37,8 @@ const empty: Pool = {
   ...{ starts: [], burst: [], restsUntilMs: 0, isWeighed: false, holders: [] },
 };
 
+const absent = { fallback: undefined, restSeq: undefined, impatientUntilMs: undefined, deadlineKey: undefined };
+
 /** For reading. */
 export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   const known = txn.limits.pools.get(id);
@@ -47,7 +49,8 @@ export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   const limit = state?.limit ?? (isConverting && state && limitIn(name, dataOf(txn, state)));
   const gate = isConverting && gateOf({ limit: name, key });
   const isGated = gate !== undefined && stateExists(txn, gate);
-  const pool = { fallback: undefined, deadlineKey: undefined, ...record, id, limit, isGated, changed: false };
+  const pool = { ...absent, ...record, id, limit, isGated, changed: false };
+  if ((pool.restSeq ?? 0) < (state?.restsEndedSeq ?? 0)) pool.restsUntilMs = 0;
   txn.limits.pools.set(id, pool);
   return pool;
 }
@@ -102,15 +105,18 @@ export function addStart(pool: PoolDraft, { atMs, weight }: { atMs: number; weig
 
 /**
  * Stores or deletes a changed pool. It has at most one deadline: when its first take can pass, or when it counts nothing any more.
- * @param first the need of the first take in its queue
+ * @param first the need of the take whose turn it is
+ * @param yieldsAtMs when an offer must yield
  */
-export function sealPool(txn: PoolTxn, pool: PoolDraft, first: Need | undefined): void {
+export function sealPool(txn: PoolTxn, pool: PoolDraft, first: Need | undefined, yieldsAtMs: number): void {
   const { nowMs } = txn;
   const bound = boundOf(pool);
   pool.starts = recent(pool.starts, bound, nowMs);
   pool.burst = recent(pool.burst, spreadOf(bound) ?? noLimit, nowMs);
   if (pool.restsUntilMs <= nowMs) pool.restsUntilMs = 0;
-  const dueMs = dueMsOf(txn, pool, first);
+  if (pool.restsUntilMs === 0) pool.restSeq = undefined;
+  if ((pool.impatientUntilMs ?? 0) <= nowMs) pool.impatientUntilMs = undefined;
+  const dueMs = Math.min(dueMsOf(txn, pool, first), yieldsAtMs, pool.impatientUntilMs ?? Infinity);
   setDeadline(txn, pool, dueMs);
   const isEmpty = pool.used + pool.waiting + pool.members === 0 && dueMs === Infinity;
   if (isEmpty) txn.del(keys.pool(pool.id));
@@ -141,6 +147,8 @@ function recordOf(pool: PoolDraft): Pool {
   return {
     ...{ used, waiting, waitingWeight, replacing, members, starts, burst, restsUntilMs, isWeighed, holders },
     ...(pool.fallback && { fallback: pool.fallback }),
+    ...(pool.restSeq !== undefined && { restSeq: pool.restSeq }),
+    ...(pool.impatientUntilMs !== undefined && { impatientUntilMs: pool.impatientUntilMs }),
     ...(pool.deadlineKey !== undefined && { deadlineKey: pool.deadlineKey }),
   };
 }

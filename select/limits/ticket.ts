@@ -12,11 +12,13 @@ import { resolveTake } from "../select.js";
 import { arm, disarm, wholeMs } from "../timer.js";
 import type { Txn } from "../txn.js";
 import type { Need, Place, Select, Take } from "../types.js";
-import { addRow, listKey, positionOf, removeRow } from "./lists.js";
+import { addRow, laneKey, listKey, positionOf, removeRow } from "./lists.js";
 import { addMember, removeMember } from "./members.js";
+import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.js";
 import { addPlace, release, releaseOf } from "./place.js";
 import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
-import { poolId, shareOf, type Ticket } from "./types.js";
+import { overdueFor, waitsForOtherTypes } from "./turns.js";
+import { isShared, poolId, shareOf, type Ticket } from "./types.js";
 import type { Taker } from "./work.js";
 
 export function arrive(txn: Txn, taker: Taker): void {
@@ -27,7 +29,7 @@ export function arrive(txn: Txn, taker: Taker): void {
   const lacking = take.needs.filter((need) => !draft.now.places?.some((place) => isPlaceFor(place, take, need)));
   for (const need of lacking) announce(txn, need);
   const isOpen = (need: Need) => !isStopped(openPool(txn, poolId(need)), txn.nowMs);
-  const drops = (need: Need) => need.full === "drop" && isFull(openPool(txn, poolId(need)), need, txn.nowMs);
+  const drops = (need: Need) => need.full === "drop" && !findsRoom(txn, draft, need);
   if (lacking.filter(isOpen).some(drops)) return resolveTake(txn, taker, "dropped");
 
   const needs = lacking.sort(inOrder).map((need): Need => {
@@ -38,9 +40,54 @@ export function arrive(txn: Txn, taker: Taker): void {
     return full === "drop" || (full && mayReplace) ? { ...kept, full } : kept;
   });
   const age = (draft.now.life ??= txn.nextSeq());
-  const ticket = { seq: select.seq, state: draft.id, priority: draft.now.priority ?? 0, age, needs, ranks: [] };
-  for (const need of needs) if (need.full === "replace") addMember(txn, poolId(need), ticket);
+  const plain = { seq: select.seq, state: draft.id, priority: draft.now.priority ?? 0, age, needs, ranks: [] };
+  const ticket = txn.has("offers") ? withTurn(txn, taker, plain) : plain;
+  for (const need of ticket.needs) if (need.full === "replace") addMember(txn, poolId(need), ticket);
   advance(txn, ticket);
+}
+
+/** Offers that yield to one take that would be dropped otherwise. */
+const yieldsMax = 100;
+
+/** Whether a take that does not wait finds room. Runs of other types for which no worker has come make way for it. */
+function findsRoom(txn: Txn, { id }: Draft, need: Need): boolean {
+  const pool = openPool(txn, poolId(need));
+  for (let yields = 0; yields < yieldsMax; yields++) {
+    const waitingWeight = waitsForOtherTypes(txn, pool.id, id) ? 0 : pool.waitingWeight;
+    if (!isFull({ ...pool, waitingWeight }, need, txn.nowMs)) return true;
+    const overdue = overdueFor(txn, pool.id, id);
+    if (overdue === undefined || overdue.dueMs > txn.nowMs) return false;
+    yieldOffer(txn, overdue.state);
+  }
+  return false;
+}
+
+/** The ticket with what offers need. */
+function withTurn(txn: Txn, { draft, select }: Taker, ticket: Ticket): Ticket {
+  const { now, before } = draft;
+  const take = takeIn(select);
+  const hasLane = ticket.needs.some((need) => isShared(poolId(need))) && ({ hasLane: true } as const);
+  if (!isOffered(txn, take)) return { ...ticket, ...hasLane };
+  if ((take.notBeforeMs ?? 0) > now.createdAtMs && now.arrival === undefined && now.places === undefined) {
+    now.arrival = txn.nextSeq();
+    draft.quiet = true;
+  }
+  const arrival = now.arrival !== undefined && { arrival: now.arrival };
+  const offered = { ...ticket, ...hasLane, ...arrival, yields: inherit(txn, dropEnded(txn, draft), ticket) };
+  const isOfWorker = now.lastPut !== undefined || (before?.lock !== undefined && before.life === now.life);
+  if (isOfWorker) return { ...offered, checkedAtMs: txn.nowMs };
+  // The code of a starter may be old, and a cancellation cannot be corrected. So only a worker's take replaces a run.
+  if (ticket.needs.some(({ full }) => full === "replace")) txn.limits.unchecked.push(ticket.seq);
+  const needs = ticket.needs.map(({ full, ...need }) => (full === "drop" ? { ...need, full } : need));
+  return { ...offered, needs };
+}
+
+/** The take resolves without places, so that a worker sees its run and takes again. The run keeps its turn meanwhile. */
+export function sendToWorker(txn: Txn, ticket: Ticket): void {
+  const taker = takerOf(txn, ticket);
+  withdrawTicket(txn, ticket.seq);
+  beginOffer(txn, taker.draft, ticket, "yielded");
+  resolveTake(txn, taker, Math.floor(txn.nowMs));
 }
 
 /** A place that the state has counts as taken, unless the take asks for a further one under another name. */
@@ -72,7 +119,8 @@ function widthOf({ limit, key }: Need): number {
 function advance(txn: Txn, ticket: Ticket): void {
   const { ranks, needs, age } = ticket;
   if (ranks.length === needs.length) return grant(txn, ticket);
-  stand(txn, { ...ticket, ranks: [...ranks, ranks.length === 0 ? age : txn.nextSeq()] });
+  const rank = ranks.length === 0 ? age : (ticket.yields?.ranks?.[ranks.length] ?? txn.nextSeq());
+  stand(txn, { ...ticket, ranks: [...ranks, rank] });
 }
 
 /** The need in whose queue the ticket stands. */
@@ -86,13 +134,22 @@ function stand(txn: Txn, ticket: Ticket): void {
   const { fallback } = openPool(txn, poolId(need));
   announce(txn, fallback ? { ...need, fallback } : need);
   txn.put(keys.ticket(ticket.seq), ticket);
-  addRow(txn, rowKey("queue", ticket, ticket.ranks.length - 1), ticket.state);
+  for (const key of queueRows(ticket)) addRow(txn, key, ticket.state);
   countWaiting(txn, need, 1);
 }
 
 function leaveQueue(txn: Txn, ticket: Ticket): void {
-  removeRow(txn, rowKey("queue", ticket, ticket.ranks.length - 1));
+  for (const key of queueRows(ticket)) removeRow(txn, key);
   countWaiting(txn, currentNeed(ticket), -1);
+}
+
+/** The keys of the rows that the ticket has where it stands. */
+export function queueRows(ticket: Ticket): string[] {
+  const at = ticket.ranks.length - 1;
+  const pool = poolId(currentNeed(ticket));
+  const inQueue = rowKey("queue", ticket, at);
+  if (!ticket.hasLane || !isShared(pool)) return [inQueue];
+  return [inQueue, laneKey("lanes", pool, ticket.state) + positionOf(ticket, at)];
 }
 
 function countWaiting(txn: Txn, need: Need, by: 1 | -1): void {
@@ -155,6 +212,7 @@ function grant(txn: Txn, ticket: Ticket): void {
   const { as = select.id, evict, isRevocable } = take;
   const marks = { seq: select.seq, ...(evict && { evict }), ...(isRevocable && { isRevocable }) };
   for (const need of ticket.needs) addPlace(txn, draft, { as, ...shareOf(need), phase: "granted", ...marks });
+  beginOffer(txn, draft, ticket, "open");
   if (take.earlier) adaptToEarlier(txn, draft, { ...take, as });
   resolveTake(txn, taker, Math.floor(txn.nowMs));
   const lost = releaseOf(draft);

@@ -1,6 +1,8 @@
 /**
  * The records of limits. select/types.ts has what states and cases say about limits.
  */
+import { readRuleId } from "../../protocol/frozen/limits.js";
+import { splitId } from "../../protocol/frozen/names.js";
 import type { Bound, Need, StateId } from "../types.js";
 
 /** The ID of the limit's state, `\0`, and the key. */
@@ -8,6 +10,11 @@ export type PoolId = string;
 
 export function poolId({ limit, key = "" }: Pick<Need, "limit" | "key">): PoolId {
   return `${limit}\0${key}`;
+}
+
+/** Whether runs of several types can meet at this pool, because definitions share its limit. */
+export function isShared(pool: PoolId): boolean {
+  return readRuleId(splitId(pool.slice(0, pool.indexOf("\0"))).id)?.isShared === true;
 }
 
 /** What a need and a place have in common. */
@@ -42,6 +49,10 @@ export interface Pool {
   readonly holders: readonly StateId[];
   /** The value while the limit has no state. */
   readonly fallback?: Bound;
+  /** The sequence number of its last rest. From cluster version 4 on, as is the next. */
+  readonly restSeq?: number;
+  /** Until then, a run that a worker refuses loses its turn at once (offer.ts). */
+  readonly impatientUntilMs?: number;
   /** Key of the armed `pool` deadline. */
   readonly deadlineKey?: string;
 }
@@ -58,4 +69,15 @@ export interface Ticket {
   readonly needs: readonly Need[];
   /** Its number in the queue of each limit that it has reached: its age in the first, and its arrival in the others. */
   readonly ranks: readonly number[];
+  /** That of its state. From cluster version 4 on, as are the next three. */
+  readonly arrival?: number;
+  /** In a shared pool, it has a row in the lane of its type too. */
+  readonly hasLane?: true;
+  /** Its places will be an offer, which is due after this time. `ranks` are those of an earlier take of its run. */
+  readonly yields?: { readonly afterMs: number; readonly ranks?: readonly number[] };
+  /** When a worker has made this take. Absent: it came with the start. */
+  readonly checkedAtMs?: number;
 }
+
+/** A take or a place that can be replaced. */
+export type Member = Pick<Ticket, "age" | "arrival" | "seq" | "state">;

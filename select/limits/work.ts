@@ -3,7 +3,7 @@
  */
 import type { Rest } from "../command.js";
 import type { Draft } from "../draft.js";
-import type { Place, Select, StateId } from "../types.js";
+import type { Offer, Place, Select, StateId } from "../types.js";
 import type { PoolDraft } from "./pool.js";
 import type { PoolId } from "./types.js";
 
@@ -31,6 +31,12 @@ export class LimitWork {
   readonly arrivals: Taker[] = [];
   /** The `seq` of each select with a take that no longer waits. */
   readonly withdrawn: number[] = [];
+  /** States with an offer whose holder has stored something. */
+  readonly confirmed = new Set<Draft>();
+  /** The offers that end in this entry. */
+  readonly ended = new Map<Draft, Offer>();
+  /** The `seq` of each take that would replace others, and that no worker has checked. */
+  readonly unchecked: number[] = [];
   readonly pools = new Map<PoolId, PoolDraft>();
   readonly due = new Set<PoolDraft>();
 }

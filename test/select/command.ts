@@ -53,7 +53,7 @@ function parseLimit(text: string): Limit {
 function parseRests(text: string) {
   return list(text)
     .map((item) => item.split(":"))
-    .map(([pool = "", time = ""]) => ({ ...parseNeed(pool), forMs: parseDuration(time) }));
+    .map(([pool = "", time = ""]) => ({ ...parseNeed(pool), forMs: time === "end" ? null : parseDuration(time) }));
 }
 
 /** `labels=a=1,b=2`. An empty list removes them. */

@@ -8,6 +8,7 @@
  * the position in the command, counted from 1. `keep` sends a parked select again as it was written, `echo` as it is
  * answered (times absolute), `carry` with its `Result` still on it.
  */
+import { ruleId } from "../../protocol/frozen/limits.js";
 import { respell } from "../../tools/sim/model/spelling.js";
 import type { Bound, CaseSpec, ChanId, Need, Raw, Ref, RunMeant, Select, SelectSpec } from "../../select/types.js";
 
@@ -122,12 +123,18 @@ export function parseBound(text: string): Bound {
   return period === undefined ? bound : { ...bound, periodMs: parseDuration(period) };
 }
 
+/** `own:job` and `shared:model` are limits of definitions. */
+function parseLimitId(text: string): string {
+  const [sort, name] = text.split(":");
+  return name === undefined ? text : ruleId({ kind: "concurrency", name, isShared: sort === "shared", isKeyed: false });
+}
+
 /** `limit@key*weight!drop~default`: all but the limit can be left out. */
 export function parseNeed(text: string): Need {
   const [, limit = "", key, weight, full, fallback] =
-    /^(\w+)(?:@(\w+))?(?:\*(\d+))?(?:!(\w+))?(?:~(.+))?$/.exec(text) ?? [];
+    /^([\w:]+)(?:@(\w+))?(?:\*(\d+))?(?:!(\w+))?(?:~(.+))?$/.exec(text) ?? [];
   return {
-    limit,
+    limit: parseLimitId(limit),
     ...(key !== undefined && { key }),
     ...(weight !== undefined && { weight: Number(weight) }),
     ...((full === "drop" || full === "replace") && { full }),

@@ -1,6 +1,7 @@
 /**
  * The output side of the transcript language: records, outcomes and effects → lines with stable names.
  */
+import { readRuleId } from "../../protocol/frozen/limits.js";
 import type { Answer, Effect, HandOut, Outcome, Refusal } from "../../select/outcome.js";
 import type { Case, Chan, Need, Owner, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
 
@@ -19,7 +20,11 @@ export function printTime(timeMs: number, namer: Namer): string {
   return `${since < 0 ? "-" : "+"}${Math.abs(since) / 1000}s`;
 }
 
-const printPool = ({ limit, key }: Pick<Need, "limit" | "key">): string => (key ? `${limit}@${key}` : limit);
+/** A limit of a definition has only its name. */
+function printPool({ limit, key }: Pick<Need, "limit" | "key">): string {
+  const name = readRuleId(limit)?.name ?? limit;
+  return key ? `${name}@${key}` : name;
+}
 
 const printChan = (chan: string | null | undefined): string => chan ?? "nil";
 

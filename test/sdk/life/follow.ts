@@ -140,6 +140,7 @@ function noteEvents(model: Model, { input, handling }: EventFact): void {
 }
 
 function update(model: Model, run: Run, shown: RunSummaryOut): void {
+  if (run.status === "paused" || shown.Status === "paused") run.pausedMs = model.nowMs;
   run.status = shown.Status;
   run.shownPriority = shown.Priority ?? 0;
   run.errorCode = shown.Error?.Code;
@@ -153,6 +154,5 @@ function update(model: Model, run: Run, shown: RunSummaryOut): void {
   if (isThrowing) run.mayPause = true;
   const mayBeReplaced = model.slotsOf(run).some(({ limit }) => limit.full === "replace");
   if (isThrowing && (mayBeReplaced || model.interruptedMs(run) <= model.nowMs)) run.mayStayPaused = true;
-  if (model.hasLowerWorker || run.status === "paused") run.mayLoseTurn = true;
   if (model.workers.some((release) => release !== "today")) run.hasMetRelease = true;
 }

@@ -65,8 +65,8 @@ export interface Run extends Origin {
   pausedInLeaseMs?: number;
   /** When its last step was executed. */
   lastStepMs?: number;
-  /** It was paused, or a worker without its version may have given it back. It then loses its turn. */
-  mayLoseTurn?: boolean;
+  /** When it was last seen paused. Others pass it during a pause. */
+  pausedMs?: number;
   /** Released workers do not follow all rules, whatever the cluster version. */
   hasMetRelease?: boolean;
 }

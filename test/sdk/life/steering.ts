@@ -39,7 +39,8 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
     }
     case "pause":
       if (run.endedMs !== undefined) return;
-      run.mayPause = run.mayLoseTurn = true;
+      run.mayPause = true;
+      run.pausedMs = stage.nowMs;
       if (run.status === "running") run.pausedInLeaseMs = stage.nowMs;
       run.mayStayPaused ||= model.interruptedMs(run) <= stage.nowMs;
       return void (await stage.ask(client.pauseState(run.id)));

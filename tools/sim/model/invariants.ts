@@ -148,7 +148,8 @@ function checkUnresolved(records: Records, state: State, select: Select, report:
       const due = found[0] && dueOf(found[0][0]);
       if (found.length !== 1 || due !== one.deadlineMs) report(`${name}: case ${at} is not armed for its deadline`);
     } else if (one.op === "take") {
-      if (records.tickets.has(keys.ticket(select.seq)) === armed("notBefore", at).length > 0)
+      const hasLeft = state.hasLeftQueues === true && one.as?.startsWith("take.") === true;
+      if (!hasLeft && records.tickets.has(keys.ticket(select.seq)) === armed("notBefore", at).length > 0)
         report(`${name}: its take must either have a ticket or be armed for later`);
     } else if (one.chan === null) {
       if (waits) report(`${name}: a nil case waits`);

@@ -3,7 +3,10 @@
  */
 import { keys } from "../../../select/keys.js";
 import { agePosition, listKey, positionOf } from "../../../select/limits/lists.js";
-import { poolId, type Pool, type Ticket } from "../../../select/limits/types.js";
+import { memberOf } from "../../../select/limits/members.js";
+import { rowsOf } from "../../../select/limits/offer.js";
+import { queueRows } from "../../../select/limits/ticket.js";
+import { poolId, type Member, type Pool, type Ticket } from "../../../select/limits/types.js";
 import type { State } from "../../../select/types.js";
 
 interface LimitRecords {
@@ -30,7 +33,7 @@ class Expected {
     return sums;
   }
 
-  addMember(pool: string, member: Pick<Ticket, "age" | "seq" | "state">): void {
+  addMember(pool: string, member: Member): void {
     this.rows.set(listKey("members", pool) + agePosition(member), member.state);
     this.of(pool).members += 1;
   }
@@ -41,7 +44,8 @@ class Expected {
       const [pool, weight] = [poolId(need), need.weight ?? 1];
       if (need.full === "replace") this.addMember(pool, ticket);
       if (at > current) continue;
-      this.rows.set(listKey(at === current ? "queue" : "claims", pool) + positionOf(ticket, at), ticket.state);
+      const rows = at === current ? queueRows(ticket) : [listKey("claims", pool) + positionOf(ticket, at)];
+      for (const key of rows) this.rows.set(key, ticket.state);
       const sums = this.of(pool);
       if (at < current) sums.used += weight;
       if (at < current) continue;
@@ -59,10 +63,13 @@ export function checkLimits(records: LimitRecords, report: Report): void {
     if (!select || select.result) report(`${ticket.state}: a ticket outlived its select`);
     expected.addTicket(ticket);
   }
-  for (const { id, places = [], life = 0, selects, lock } of records.states.values()) {
+  for (const state of records.states.values()) {
+    const { id, places = [], selects, lock, offer } = state;
+    checkOffer(state, report);
+    for (const key of offer ? rowsOf(id, offer) : []) expected.rows.set(key, id);
     if (places.length > 0 && selects.length === 0 && !lock) report(`${id}: it has ended, and has places`);
     for (const place of places) {
-      const [pool, member] = [poolId(place), { state: id, age: life, seq: place.seq }];
+      const [pool, member] = [poolId(place), memberOf(state, place)];
       expected.of(pool).used += place.weight ?? 1;
       // A holder that has been replaced is no member any more.
       if (place.evict && records.rows.has(listKey("members", pool) + agePosition(member)))
@@ -73,6 +80,17 @@ export function checkLimits(records: LimitRecords, report: Report): void {
   if (textOf(expected.rows) !== textOf(records.rows)) report("the lists of limits differ from tickets and places");
   for (const key of expected.sums.keys()) if (!records.pools.has(key)) report(`${key}: the pool is missing`);
   for (const [key, pool] of records.pools) checkPool(records, { key, pool, sums: expected.sums.get(key) }, report);
+}
+
+function checkOffer({ id, offer, places = [], selects, lock, paused }: State, report: Report): void {
+  if (offer === undefined) return;
+  const { seq, phase, spots } = offer;
+  if (!selects.some((select) => select.seq === seq && select.result)) report(`${id}: an offer outlived its take`);
+  const held = places.filter((place) => place.seq === seq).length;
+  if (held !== (phase === "open" || phase === "delivered" ? spots.length : 0))
+    report(`${id}: its offer is ${phase}, and has ${held} places`);
+  if (phase === "open" && lock) report(`${id}: its places can yield while a worker holds it`);
+  if (paused && !lock && phase !== "aside" && phase !== "left") report(`${id}: it is paused, and holds up others`);
 }
 
 function checkPool(

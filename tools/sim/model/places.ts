@@ -44,7 +44,11 @@ export function releaseNamed(world: World, state: ModelState, { free = [], spend
     const hasStarted = spend.includes(place.as) && boundOf(world, place.need).periodMs !== undefined;
     if (hasStarted || free.includes(place.as)) giveBack(world, place, { hasStarted });
   }
-  for (const need of rest) world.rests.push({ need, untilMs: world.nowMs + need.forMs });
+  for (const need of rest) {
+    const isEnded = (other: Need) => other.limit === need.limit && (need.key ?? other.key) === other.key;
+    if (need.forMs === null) world.rests = world.rests.filter((one) => !isEnded(one.need));
+    else world.rests.push({ need, untilMs: world.nowMs + need.forMs });
+  }
 }
 
 /** The holder gives the state back without having stored anything. */

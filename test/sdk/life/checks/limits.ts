@@ -78,7 +78,7 @@ function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
     other.endedMs !== undefined ||
     // A released worker would not notice that its run has lost a place, so the run keeps it.
     (other.status === "paused" && other.hasMetRelease === true) ||
-    (other.mayLoseTurn === true && slot.limit.periodSeconds !== undefined);
+    (other.pausedMs !== undefined && slot.limit.periodSeconds !== undefined);
   const rivals = [...rivalsOf(model, run, slot), run].filter(mayHold);
   // A worker of 0.2.0 ignores the place that a start has taken at a rate, and takes a second one.
   if (slot.limit.periodSeconds !== undefined) rivals.push(...rivals.filter(({ hasMetRelease }) => hasMetRelease));
@@ -101,7 +101,9 @@ function partOf(limit: Limit): Limit {
 /** A new run whose only limit drops or replaces does not wait, unless the limit was stopped or changed. */
 function* checkFull(model: Model, run: Run): Iterable<Violation> {
   const [slot, ...others] = model.slotsOf(run);
-  if (!slot?.limit.full || others.length > 0 || run.hasPast || run.mayLoseTurn || run.hasMetRelease) return;
+  if (!slot?.limit.full || others.length > 0 || run.hasPast || run.hasMetRelease) return;
+  // A limit that has let a run pass before its pause does not drop it afterwards.
+  if (run.pausedMs !== undefined) return;
   const values = model.values.during(slot, { fromMs: run.sinceMs - graceMs, toMs: model.nowMs });
   if (values.includes(0) || new Set(values).size > 1) return;
   const isExcuse = (other: Run) => other.endedMs === undefined && (other.hasPast || other.mayPause === true);
@@ -120,7 +122,7 @@ function mayQueueTwice(model: Model, run: Run): boolean {
 /** No run with the same needs has overtaken this one, which still waits. */
 function* checkOrder(model: Model, run: Run): Iterable<Violation> {
   const needsOf = (one: Run) => model.slotsOf(one).map(slotName).join();
-  const isOrdered = (one: Run) => !one.hasPast && !one.mayLoseTurn && !one.hasMetRelease;
+  const isOrdered = (one: Run) => !one.hasPast && !one.hasMetRelease;
   if (!isOrdered(run) || mayQueueTwice(model, run)) return;
   // A start from outside may come without a take. Then the run has its place in the queue only when a worker has seen it.
   const arrivedMs = isFromOutside(run.way) && !run.hasCalmStart ? (run.queuedMs ?? Infinity) : run.createdMs;
@@ -128,6 +130,7 @@ function* checkOrder(model: Model, run: Run): Iterable<Violation> {
     if (other.beganMs === undefined || !isOrdered(other) || needsOf(other) !== needsOf(run)) continue;
     const haveBothWaited = Math.max(run.queuedMs ?? Infinity, other.queuedMs ?? Infinity) < other.beganMs;
     if (other.createdMs <= arrivedMs && !haveBothWaited) continue;
+    if (other.beganMs <= (run.pausedMs ?? -Infinity) + graceMs) continue;
     const text = `${other.name} began before ${run.name}`;
     if (run.shownPriority > other.shownPriority)
       yield { rule: "by priority", run, other, text: `${text}, which has a higher priority` };

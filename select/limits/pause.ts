@@ -1,0 +1,31 @@
+/**
+ * The takes in the code of a paused run. They leave their queues, because the run could not use a place and would keep it.
+ * They return with the age of the run, so it keeps its turn.
+ */
+import type { Draft } from "../draft.js";
+import { keys } from "../keys.js";
+import type { Txn } from "../txn.js";
+import type { Select } from "../types.js";
+
+/** Workers name the places of such a take with this prefix. */
+const placePrefix = "take.";
+
+function waitsInCode({ cases, result }: Select): boolean {
+  return !result && cases.some((one) => one.op === "take" && one.as?.startsWith(placePrefix) && !one.notBeforeMs);
+}
+
+export function reviewPause(txn: Txn, draft: Draft): void {
+  const { now } = draft;
+  if ((now.paused ?? now.hasLeftQueues) === undefined || draft.removed || !txn.has("offers")) return;
+  const selects = now.selects.filter(waitsInCode);
+  const hasLeftQueues = (now.paused !== undefined && selects.length > 0) || undefined;
+  draft.quiet ||= hasLeftQueues !== now.hasLeftQueues;
+  now.hasLeftQueues = hasLeftQueues;
+  for (const select of selects) {
+    const { arrivals, withdrawn } = txn.limits;
+    const at = arrivals.findIndex((taker) => taker.select === select);
+    if (at >= 0) arrivals.splice(at, 1);
+    if (hasLeftQueues) withdrawn.push(select.seq);
+    else if (txn.get(keys.ticket(select.seq)) === undefined) arrivals.push({ draft, select });
+  }
+}
