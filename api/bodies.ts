@@ -113,7 +113,13 @@ const Need = Type.Object(
 );
 
 const Rest = Type.Object(
-  { ...pool, For: Type.Unsafe<number | string | null>({ type: ["number", "string", "null"], description: 'Seconds or "90s". null ends the rest.' }) },
+  {
+    ...pool,
+    For: Type.Unsafe<number | string | null>({
+      type: ["number", "string", "null"],
+      description: 'Seconds or "90s". null ends the rest.',
+    }),
+  },
   strict,
 );
 
@@ -227,6 +233,9 @@ const Extras = Type.Object({
   Replace: maybeList(name, "IDs of selects to withdraw, which the request lists again with other cases."),
   Free: maybeList(name, "Names of places to give back."),
   Spend: maybeList(name, "Names of places whose work has begun. Those at rates count as starts from now on."),
+  SpendAfter: maybe(["string"], {
+    description: 'A duration such as "1s". Spend takes effect then, unless a later commit spends the places before.',
+  }),
   Rest: maybeList(ref<RestBody>("Rest"), "No take passes these limits for a time."),
 });
 
@@ -408,6 +417,9 @@ export const runBodies = {
     Details: json("Any JSON: how far the attempt is. The next one gets it as LastDetails."),
     For: leaseTime,
     KeepAlive: maybe(["boolean"], { description: "Only extend the lease: the activity counts as silent." }),
+    Begun: maybe(["boolean"], {
+      description: "False: the worker still prepares the attempt, so no rate counts it yet.",
+    }),
   }),
   CompleteBody: Type.Object({ Lock: taskLock, Output: json("Any JSON: the result of the activity.") }),
   FailBody: Type.Object({

@@ -83,6 +83,7 @@ export interface Answers {
   readonly Findings: inspection.FindingsOut;
   readonly Groups: inspection.GroupsOut;
   readonly Timers: inspection.TimersOut;
+  readonly TakeLimits: inspection.TakeLimitsOut;
   readonly Workers: runs.WorkersOut;
   readonly Queues: runs.QueuesOut;
   readonly Token: inspection.TokenOut;

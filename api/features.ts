@@ -32,8 +32,9 @@ export async function checkNewFields(node: Node, command: Command): Promise<void
   if (command.kind !== "put" && command.kind !== "patch") return;
   if (isAtomic(command)) await checkFeature(node, "atomicChanges");
   if (hasEndTraits(command) || command.spawn?.some(hasEndTraits)) await checkFeature(node, "endTraits");
-  if (!has(node.clusterVersion, "takes") && usesLimits(command)) await checkFeature(node, "takes");
+  if (command.spendAfterMs !== undefined) await checkFeature(node, "lateSpends");
   if (command.rest?.some(({ forMs }) => forMs === null)) await checkFeature(node, "endedRests");
+  if (!has(node.clusterVersion, "takes") && usesLimits(command)) await checkFeature(node, "takes");
 }
 
 function usesLimits(command: PutCommand | PatchCommand): boolean {

@@ -128,6 +128,7 @@ export const routes: readonly Route[] = [
   { path: "/channel/:chan/values", right: "names", methods: { GET: inspect("values") } },
   { path: "/findings", right: "names", methods: { GET: inspect("findings") } },
   { path: "/waits", right: "names", methods: { GET: inspect("groups") } },
+  { path: "/limits", right: "names", methods: { GET: inspect("limits") } },
   { path: "/timers", right: "names", methods: { GET: inspect("timers") } },
   { path: "/workers", right: "names", methods: { GET: inspect("workers") } },
   { path: "/queues", right: "names", methods: { GET: inspect("queues") } },

@@ -5,14 +5,16 @@
 import { randomBytes } from "node:crypto";
 import type { Json } from "../protocol/answers.js";
 import { SlctError } from "../protocol/errors.js";
+import { FieldReader } from "../protocol/field-reader.js";
 import { has } from "../protocol/frozen/features.js";
 import { invariant } from "../protocol/frozen/invariant.js";
+import { parseKey, type Reference } from "../protocol/large-values.js";
 import { queryText } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
 import type { Request, Service } from "../runs/service.js";
 import { lengthOf, type Stream } from "../runs/streams.js";
-import { visibleTo } from "./access/rights.js";
+import { checkWithin, visibleTo } from "./access/rights.js";
 import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Reply } from "./exchange.js";
 import { openInner, type InnerRoutes } from "./inner.js";
 import { Claim, parsedBytesOf } from "./memory/room.js";
@@ -70,6 +72,7 @@ function serviceOf(asker: Asker, claim: Claim): Service {
     nowMs: () => whole.api.node.nowMs(),
     newSeed: () => randomBytes(16).toString("hex"),
     workers: (prefix) => workersOf(whole, prefix),
+    fields: (reference, names) => fieldsOf(asker, reference, names),
     holder: (id) => holderOf(whole, id),
     streamLength: (id, name, known) => lengthOf(streamOf(whole, id, name), known),
   };
@@ -118,6 +121,18 @@ async function workersOf({ api, caller }: Exchange, prefix: string): Promise<Wor
     if (error instanceof SlctError && error.code === "overloaded") return undefined;
     throw error;
   }
+}
+
+/** The value passes through as a stream. */
+async function fieldsOf({ whole, signal }: Asker, reference: Reference, names: readonly string[]) {
+  const key = parseKey(reference.$slct);
+  if (key === undefined || (reference.binary ?? reference.codec)) return undefined;
+  if (whole.caller) checkWithin(whole.caller, "read", key.namespace);
+  const found = await whole.api.values?.get(key, signal);
+  if (found === undefined) return undefined;
+  const reader = new FieldReader(names);
+  for await (const chunk of found.chunks) reader.add(chunk);
+  return reader.end();
 }
 
 /** The node of the exchange checks the right of the token. */

@@ -222,7 +222,8 @@ export interface ChanRecord {
 /** One of the reads of docs/api/inspection.md. */
 export interface Question {
   readonly kind:
-    ("why" | "history" | "traffic" | "waiters" | "values") | ("findings" | "groups" | "timers" | "workers" | "queues");
+    | ("why" | "history" | "traffic" | "waiters" | "values")
+    | ("findings" | "groups" | "timers" | "limits" | "workers" | "queues");
   /** The state, the channel, or the prefix of a list. */
   readonly name: string;
   readonly cursor?: string;
@@ -244,6 +245,7 @@ export type Inspection =
   | out.FindingsOut
   | out.GroupsOut
   | out.TimersOut
+  | out.TakeLimitsOut
   | WorkersOut
   | QueuesOut;
 

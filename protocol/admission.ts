@@ -113,6 +113,11 @@ function ratesOf(state: StateOut): PlaceOut[] {
   return placesOf(state).filter(({ Limit }) => readRuleId(splitId(Limit).id)?.kind === "rate");
 }
 
+/** The names of the places that the rates of its definition have reserved for the run, and have not counted yet. */
+export function reservedIn(state: StateOut): string[] {
+  return namesOf(ratesOf(state));
+}
+
 /** A function may give another key or weight each time. So only the first worker corrects those. */
 function isFor(need: RunNeed, { Limit, Key, Weight = 1 }: NeedBody, { queued, admission }: StoredData): boolean {
   const isChecked = (queued?.takes ?? admission) !== undefined;

@@ -27,6 +27,18 @@ export interface DefinitionOut {
   /** Its worker applies a schema, which can convert or refuse an input. */
   readonly Schema?: boolean | undefined;
   readonly Limits: readonly DefinedLimit[];
+  /** Limits that an operator has stopped, and that this definition lacks. Its runs wait there until the stop ends. */
+  readonly Stops?: readonly Stop[] | undefined;
+}
+
+/** A limit that is 0. */
+export interface Stop {
+  /** The ID of its state, without the namespace. */
+  readonly Limit: string;
+  /** The field of the input that has its key. */
+  readonly Field?: string | undefined;
+  /** Only these keys are stopped. */
+  readonly Keys?: readonly string[] | undefined;
 }
 
 export interface DefinitionsOut {
@@ -48,8 +60,11 @@ export interface DefinedLimit {
   readonly Attempts?: boolean | undefined;
 }
 
-/** A field of the input, with dots for a nested one. `code`: only a function of the worker or the caller can compute it. */
-export type InputPart = "code" | { readonly Field: string };
+/**
+ * A field of the input, with dots for a nested one, and its value if an input lacks it. `code`: only a function of the worker or
+ * the caller can compute it.
+ */
+export type InputPart = "code" | { readonly Field: string; readonly Default?: Json | undefined };
 
 /** Limits of one definition. */
 export const limitsMax = 16;
@@ -71,6 +86,17 @@ export function definitionId(type: string): string {
 export interface StoredDefinitions {
   readonly definitions: 1;
   readonly list: readonly DefinitionOut[];
+  /** Releases up to 0.4.0 drop it. */
+  readonly declarers?: readonly Declarers[] | undefined;
+}
+
+/** Who has declared the limits of one definition (runs/declarers.ts). */
+export interface Declarers extends DefinitionName {
+  /** Fingerprints of the limits that it has had before. */
+  readonly replaced: readonly string[];
+  /** The last workers that have declared the limits that it has now, and when the last one did. */
+  readonly workers: readonly string[];
+  readonly atMs: number;
 }
 
 export function definitionsIn(data: unknown): readonly DefinitionOut[] {
@@ -176,6 +202,20 @@ export function fieldOf(input: unknown, field: string): unknown {
   return field.split(".").reduce(memberOf, input);
 }
 
+/** Undefined if the part is no field. */
+export function partIn(input: unknown, part: InputPart | undefined): unknown {
+  if (typeof part !== "object") return undefined;
+  const value = fieldOf(input, part.Field);
+  return value === undefined ? part.Default : value;
+}
+
+/** The fields of an input that the limits and stops of the definition read. */
+export function fieldsIn({ Limits, Stops = [] }: Pick<DefinitionOut, "Limits" | "Stops">): string[] {
+  const parts = Limits.flatMap(({ Key, Weight }) => [Key, Weight]);
+  const ofLimits = parts.flatMap((part) => (typeof part === "object" ? part.Field : []));
+  return [...ofLimits, ...Stops.flatMap(({ Field }) => Field ?? [])];
+}
+
 /** An object is no key. Its own members must not decide what its text is. */
 export function keyText(value: unknown): string {
   return typeof value === "object" && value !== null ? "[object Object]" : primitiveText(value);
@@ -195,14 +235,28 @@ export function needsOf(
   input: Json | undefined,
   computed: readonly RunNeed[] = [],
 ): RunNeed[] | undefined {
-  const read = (part: InputPart | undefined) => (typeof part === "object" ? fieldOf(input, part.Field) : undefined);
   const applied = limitsIn(definition).filter(({ bound }) => bound.count !== null);
   const needs = applied.map((limit) => {
     const { Key, Weight } = limit.defined;
     // The fields of a large input are in the store, which only a worker reads.
     const isHidden = isReference(input) && (Key ?? Weight) !== undefined;
     if (Key === "code" || Weight === "code" || isHidden) return computed.find(({ Limit }) => Limit === ruleId(limit));
-    return needOf(limit, { key: Key && keyText(read(Key)), weight: read(Weight) });
+    return needOf(limit, { key: Key && keyText(partIn(input, Key)), weight: partIn(input, Weight) });
   });
-  return needs.every((need) => need !== undefined) ? needs : undefined;
+  return needs.every((need) => need !== undefined) ? withStopped(needs, definition, input) : undefined;
+}
+
+/** Adds the stops that hold this run. While one does, the run is not dropped and replaces no other. */
+export function withStopped(
+  needs: readonly RunNeed[],
+  { Stops = [] }: DefinitionOut,
+  input: Json | undefined,
+): RunNeed[] {
+  const stopped = Stops.flatMap(({ Limit, Field, Keys }): RunNeed[] => {
+    const Key = Field === undefined ? undefined : keyPart(keyText(fieldOf(input, Field)));
+    const isHeld = Keys === undefined || (Key !== undefined && Keys.includes(Key));
+    return isHeld ? [{ Limit, Key, Default: { Count: null } }] : [];
+  });
+  if (stopped.length === 0) return [...needs];
+  return [...stopped, ...needs.map((need) => ({ ...need, Full: undefined }))].slice(0, limitsMax);
 }

@@ -3,7 +3,7 @@
  *
  * Their schemas are generated from these types: api/contract.ts.
  */
-import type { BoundOut, Status } from "./answers.js";
+import type { BoundOut, LimitTraitOut, Status } from "./answers.js";
 import type { RunProblemOut } from "./runs.js";
 
 /** A state, a plain request, or a state that the token may not read. */
@@ -209,6 +209,12 @@ export interface TimerOut {
 /** A page of timers, the next first. */
 export interface TimersOut {
   readonly Timers: readonly TimerOut[];
+  readonly Cursor: string | null;
+}
+
+/** A page of the limits that programs have created for their takes. */
+export interface TakeLimitsOut {
+  readonly Limits: readonly { readonly ID: string; readonly Limit: LimitTraitOut }[];
   readonly Cursor: string | null;
 }
 

@@ -131,4 +131,6 @@ export interface LimitOut {
   readonly Declared: string;
   /** Keys that have a value of their own. */
   readonly Keys: readonly { readonly Key: string; readonly Value: string }[];
+  /** A program has created it for its takes, so it has no definition. */
+  readonly OfTakes?: true;
 }

@@ -87,6 +87,9 @@ export function inboxChannel(id: string, name?: string): string {
   return name === undefined ? `${id}/in` : `${inboxPrefix(id)}${partOf(name)}`;
 }
 
+/** The inbox at which the run of a key gets the events of a debounce or a batch. */
+export const eventInbox = "event";
+
 export function inboxPrefix(id: string): string {
   return `${id}/~in/`;
 }

@@ -191,6 +191,8 @@ export interface ExtrasBody {
   readonly Free?: readonly string[] | null | undefined;
   /** Names of places whose work has begun. Those at rates count as starts from now on. */
   readonly Spend?: readonly string[] | null | undefined;
+  /** `Spend` takes effect after this duration, such as "1s", unless a later commit spends the places before. */
+  readonly SpendAfter?: string | null | undefined;
   readonly Rest?: readonly RestBody[] | null | undefined;
 }
 

@@ -479,6 +479,8 @@ export interface TaskOut {
   readonly TimeoutMs?: number;
   /** @jsonType number */
   readonly HeartbeatMs?: number;
+  /** A rate keeps a place for the task until its first heartbeat says that it has begun. */
+  readonly AwaitsBegin?: true;
 }
 
 /**

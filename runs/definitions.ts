@@ -15,9 +15,11 @@ import { typeOf } from "../protocol/names.js";
 import { statePath } from "../protocol/paths.js";
 import { taskOf } from "../protocol/run.js";
 import { withNeeds, withTimeLimit, type NewRun } from "../protocol/start.js";
+import { declarersAfter, withoutOld } from "./declarers.js";
 import { declareRule, listRules, releaseRule } from "./limits.js";
 import type { Service } from "./service.js";
 import { create, listData, looksMax, stateOf, unless } from "./states.js";
+import { withCurrentStops, withStops } from "./stops.js";
 
 type Definitions = readonly DefinitionOut[];
 
@@ -26,6 +28,11 @@ type Definitions = readonly DefinitionOut[];
 /** A client adds its namespace. */
 export async function listDefinitions(service: Service): Promise<DefinitionOut[]> {
   return (await listData(service, definitionPrefix)).flatMap(definitionsIn);
+}
+
+/** Those of one type, with all changes that were acknowledged before. */
+export async function readDefinitions(service: Service, type: string): Promise<Definitions> {
+  return definitionsIn((await stateOf(service, definitionId(type)))?.Data);
 }
 
 /** Those of one type, as this node has applied them. */
@@ -62,7 +69,11 @@ export async function predicted<Run extends NewRun>(service: Service, run: Run):
  * Declares all definitions of a worker. It stores none without options, unless an earlier one has had some.
  * @returns the stored definitions of its types. Undefined if the cluster version is too low
  */
-export async function declareAll(service: Service, own: Definitions): Promise<Definitions | undefined> {
+export async function declareAll(
+  service: Service,
+  own: Definitions,
+  worker?: string,
+): Promise<Definitions | undefined> {
   const rules = await listRules(service);
   if (!(await service.has("takes"))) return undefined;
   const known = [...(await listDefinitions(service)), ...own.filter(hasOptions)].map(ownerOf);
@@ -72,16 +83,28 @@ export async function declareAll(service: Service, own: Definitions): Promise<De
   const stored: DefinitionOut[] = [];
   for (const type of new Set(needed.map(({ Type }) => Type))) {
     const ofType = needed.filter(({ Type }) => Type === type);
-    stored.push(...(await declare(service, type, ofType)));
+    stored.push(...(await declare(service, type, ofType, worker)));
   }
   return stored;
 }
 
-/** @returns all definitions of the type. @throws `too_many`, `busy` */
-export async function declare(service: Service, type: string, declared: Definitions): Promise<Definitions> {
-  await changeList(service, type, (list) => {
-    const next = declared.reduce(withDefinition, list);
-    if (next.filter(({ Activity }) => Activity !== undefined).length <= activitiesMax) return next;
+/**
+ * @param worker the name under which the declaring worker polls. The limits of an old worker are not stored
+ * @returns all definitions of the type. @throws `too_many`, `busy`
+ */
+export async function declare(
+  service: Service,
+  type: string,
+  given: Definitions,
+  worker?: string,
+): Promise<Definitions> {
+  const rules = await listRules(service, namespaceOf(type));
+  let declared = given;
+  await changeList(service, type, async (stored) => {
+    if (worker !== undefined) declared = await withoutOld(service, { type, worker, declared: given }, stored);
+    const list = declared.map((one) => withStops(one, stored.list, rules)).reduce(withDefinition, stored.list);
+    const declarers = declarersAfter(stored, { list, declared, worker, nowMs: service.nowMs() });
+    if (list.filter(({ Activity }) => Activity !== undefined).length <= activitiesMax) return { list, declarers };
     const advice = "Remove old ones with slct definition rm, or use a further queue";
     throw service.error("too_many", `At most ${activitiesMax} activities of ${type} have a definition. ${advice}.`);
   });
@@ -102,7 +125,7 @@ function isSame(one: object | undefined, other: object | undefined): boolean {
 
 /** The limits get the values of the highest version that is left. @returns the rest. @throws `not_found`, `busy` */
 export async function removeDefinition(service: Service, type: string, name: DefinitionName): Promise<Definitions> {
-  const list = definitionsIn((await stateOf(service, definitionId(type)))?.Data);
+  const list = await readDefinitions(service, type);
   const removed = list.find((one) => isNamed(one, name));
   if (removed === undefined) {
     const what = name.Activity === undefined ? `version ${name.Version}` : `activity ${name.Activity}`;
@@ -110,7 +133,10 @@ export async function removeDefinition(service: Service, type: string, name: Def
     throw service.error("not_found", `${type} has no definition of the ${what}. It has: ${others}.`);
   }
   const without = (all: Definitions) => all.filter((one) => !isNamed(one, name));
-  await changeList(service, type, without);
+  await changeList(service, type, (stored) => ({
+    list: without(stored.list),
+    declarers: stored.declarers?.filter((one) => !isNamed(removed, one)),
+  }));
   const successor = newestOf(without(list), name.Activity);
   if (successor) return updateRules(service, type, [successor]);
   const space = namespaceOf(type);
@@ -120,24 +146,46 @@ export async function removeDefinition(service: Service, type: string, name: Def
   return without(list);
 }
 
-async function changeList(service: Service, type: string, change: (list: Definitions) => Definitions): Promise<void> {
+/** Removes the stops that an operator has ended from all definitions. */
+export async function endStops(service: Service): Promise<void> {
+  const types = (await listDefinitions(service)).flatMap(({ Type, Stops }) => (Stops ? Type : []));
+  const rules = types.length > 0 ? await listRules(service) : [];
+  for (const type of new Set(types))
+    await changeList(service, type, (stored) => ({
+      list: stored.list.map((one) => withCurrentStops(one, rules)),
+      declarers: stored.declarers,
+    }));
+}
+
+type Content = Omit<StoredDefinitions, "definitions">;
+
+async function changeList(
+  service: Service,
+  type: string,
+  change: (stored: StoredDefinitions) => Content | Promise<Content>,
+): Promise<void> {
   const id = definitionId(type);
   for (let looks = 0; looks < looksMax; looks++) {
     const state = await stateOf(service, id);
-    const list = change(definitionsIn(state?.Data));
-    if (isSame(list, definitionsIn(state?.Data)) || (await storeList(service, id, list, state))) return;
+    const { declarers } = (state?.Data ?? {}) as Partial<StoredDefinitions>;
+    const stored = storedForm({ list: definitionsIn(state?.Data), declarers });
+    const next = storedForm(await change(stored));
+    if (isSame(next, stored) || (await storeList(service, id, next, state))) return;
   }
   throw service.error("busy", `Others keep changing the definitions of ${type}. Try again.`);
 }
 
+function storedForm({ list, declarers }: Content): StoredDefinitions {
+  return { definitions: 1, list, declarers: declarers?.length ? declarers : undefined };
+}
+
 /** @returns false if the state has changed since it was read */
-async function storeList(service: Service, id: string, list: Definitions, state: StateOut | undefined) {
-  const Data: StoredDefinitions = { definitions: 1, list };
+async function storeList(service: Service, id: string, Data: StoredDefinitions, state: StateOut | undefined) {
   // The retention time deletes no limit. With a select instead, programs that wait until all states have ended would never end.
   const Limit = { Count: null };
   if (state === undefined) return create(service, id, { Data, Limit });
   const change =
-    list.length === 0
+    Data.list.length === 0
       ? ({ method: "DELETE", query: { force: true } } as const)
       : ({ method: "PATCH", body: { Force: true, Data } } as const);
   const asked = service.request({ ...change, path: statePath(id), ifVersion: state.Version });
@@ -152,7 +200,7 @@ async function updateRules(service: Service, type: string, declared: Definitions
   const space = namespaceOf(type);
   let applied: Definitions = [];
   for (let looks = 0; looks < looksMax; looks++) {
-    const list = definitionsIn((await stateOf(service, definitionId(type)))?.Data);
+    const list = await readDefinitions(service, type);
     const newest = [...new Set(declared.flatMap(({ Activity }) => newestOf(list, Activity) ?? []))];
     if (isSame(newest, applied)) return list;
     const rules = await listRules(service, space);

@@ -13,7 +13,7 @@ import {
 } from "../protocol/frozen/limits.js";
 import { boundOf, keysMax, parseBound, ruleChannel, ruleIn } from "../protocol/limits.js";
 import type { DeclaredRule, LimitOut, Rule } from "../protocol/limits.js";
-import { isOwnLimit } from "../protocol/definitions.js";
+import { definitionPrefix, definitionsIn, isOwnLimit, limitsIn, type DefinitionOut } from "../protocol/definitions.js";
 import { writtenPart } from "../protocol/names.js";
 import { nearest } from "../protocol/near.js";
 import { statePath } from "../protocol/paths.js";
@@ -124,24 +124,66 @@ export interface LimitChange {
   readonly key?: string | undefined;
   /** Of two limits with this name, the one that counts for each key. */
   readonly isKeyed?: boolean | undefined;
+  /** Runs may pass again, although a step has held the queue. */
+  readonly endsHold?: boolean | undefined;
 }
 
-/** Checks all values before it changes one. @throws `bad_request`, `not_found`, `too_many`, `busy` */
-export async function setLimit(service: Service, name: string, change: LimitChange): Promise<LimitOut[]> {
-  const { values, key } = change;
-  const all = await listRules(service);
+/**
+ * Checks all values before it changes one.
+ * @param all the stored rules
+ * @throws `bad_request`, `not_found`, `too_many`, `busy`
+ */
+export async function setLimit(
+  service: Service,
+  all: readonly Rule[],
+  name: string,
+  change: LimitChange,
+): Promise<LimitOut[]> {
+  const { values, key, endsHold } = change;
+  const isWhole = key === undefined && change.isKeyed === undefined;
+  const definitions = isWhole ? (await listData(service, definitionPrefix)).flatMap(definitionsIn) : [];
   const changes = Object.entries(values).flatMap(([kind, value]) => {
     if (value === undefined) return [];
     const bound = value === null ? undefined : boundIn(service, kind as LimitKind, value);
     const rules = find(service, all, { name, kind, isKeyed: key === undefined ? change.isKeyed : true });
     for (const rule of bound ? rules : []) check(service, rule, key);
-    return rules.map((rule) => ({ id: ruleId(rule), bound }));
+    const stopped = isWhole ? otherVersions(all, rules, definitions) : [];
+    const along = bound?.count === 0 ? stopped : stopped.filter(({ set }) => set?.count === 0);
+    return [
+      ...rules.map((rule) => ({ id: ruleId(rule), bound })),
+      ...along.map((rule) => ({ id: ruleId(rule), bound: bound?.count === 0 ? bound : undefined })),
+    ];
   });
-  if (changes.length === 0) throw service.error("bad_request", "Give a concurrency or a rate.");
+  if (changes.length === 0 && !endsHold) throw service.error("bad_request", "Give a concurrency or a rate.");
+  const held = endsHold ? await endHolds(service, all, name, key) : [];
   const changed: LimitOut[] = [];
   for (const { id, bound } of changes)
     changed.push(limitOut(await changeRule(service, id, (rule) => withBound(rule, bound, key))));
-  return changed;
+  return changes.length > 0 ? changed : held.map(limitOut);
+}
+
+/** The same limit in other deployments, where it has got a key or has lost it. A stop and its end apply to these too. */
+function otherVersions(all: readonly Rule[], found: readonly Rule[], definitions: readonly DefinitionOut[]): Rule[] {
+  const lists = definitions.map((one) => limitsIn(one).map(ruleId));
+  const isOther = (rule: Rule, own: Rule) =>
+    ruleId(rule) === ruleId({ ...own, isKeyed: !own.isKeyed }) &&
+    !rule.isShared &&
+    !lists.some((ids) => ids.includes(ruleId(rule)) && ids.includes(ruleId(own)));
+  // Workers of 0.3.0 store no definitions, so nothing tells whether they have both limits.
+  return all.filter((rule) => rule.defined && !found.includes(rule) && found.some((own) => isOther(rule, own)));
+}
+
+async function endHolds(service: Service, all: readonly Rule[], name: string, key: string | undefined) {
+  const rules = all.filter((rule) => rule.name === name && (key === undefined || rule.isKeyed));
+  if (rules.length === 0)
+    throw service.error(
+      "not_found",
+      `There is no limit ${JSON.stringify(name)}${key === undefined ? "" : " with keys"}.`,
+    );
+  const Key = key === undefined ? undefined : keyPart(key);
+  for (const Limit of rules.map(ruleId))
+    await patchState(service, Limit, { Amend: true, Rest: [{ Limit, Key, For: null }] });
+  return rules;
 }
 
 function withBound(rule: Rule, bound: Bound | undefined, key: string | undefined): Rule {
@@ -197,8 +239,10 @@ function find(
 
 function check(service: Service, rule: Rule, key: string | undefined): void {
   const { name, kind, declared } = rule;
-  if (declared.count === null)
-    throw service.error("bad_request", `The workers of ${name} have no ${kind} limit. Deploy one first.`);
+  if (declared.count === null) {
+    const advice = rule.set?.count === 0 ? "Reset it to end its stop" : "Deploy one first";
+    throw service.error("bad_request", `The workers of ${name} have no ${kind} limit. ${advice}.`);
+  }
   if (key !== undefined && otherKeys(rule, key).length >= keysMax)
     throw service.error("too_many", `At most ${keysMax} keys of a limit have a value of their own. Reset one first.`);
 }

@@ -4,6 +4,7 @@
 import type { Json } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
 import type { Feature } from "../protocol/frozen/features.js";
+import type { Reference } from "../protocol/large-values.js";
 import type { Query } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
@@ -61,6 +62,8 @@ export interface Service {
     | undefined;
   /** Only a node knows them. The list has those that poll for types with this prefix. */
   workers?(prefix: string): Promise<WorkersOut | undefined>;
+  /** Only a node has it. Reads a large value as protocol/field-reader.ts does. Undefined if it cannot. */
+  fields?(reference: Reference, names: readonly string[]): Promise<Json | undefined>;
   /** Only a node knows who holds a state. Undefined: nobody does. */
   holder?(id: string): Promise<Holder | undefined>;
   /**

@@ -2,8 +2,9 @@
  * Applies the limits of an activity for workers that have only HTTP. It has no code, so it uses the stored definition and what the
  * caller has computed. protocol/admission.ts decides.
  */
-import { admit, type Admitted, type Arrival, type Decision } from "../protocol/admission.js";
-import { needsOf, newestOf, type DefinitionOut } from "../protocol/definitions.js";
+import { admit, reservedIn, type Admitted, type Arrival, type Decision } from "../protocol/admission.js";
+import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../protocol/definitions.js";
+import { isReference } from "../protocol/large-values.js";
 import { prefixOf } from "../protocol/names.js";
 import { statePath } from "../protocol/paths.js";
 import type { PatchBody } from "../protocol/requests.js";
@@ -49,7 +50,7 @@ export async function admitTask(
   const { ID, Lock } = state;
   // A task that sleeps before its next attempt keeps its places.
   if (!isDue && !interruptionOf(task)) return { kind: "admitted", state, data: stored, spend: [], free: [] };
-  const defined = isDue ? definedFor(task, queue) : { needs: [] };
+  const defined = isDue ? await definedFor(service, task, queue) : { needs: [] };
   if (defined === undefined) return leave(service, task, reasons.code);
   if (defined.needs.length > 0 && !(await service.has("takes"))) return leave(service, task, reasons.version);
   const decision = admit({ ...defined, state, data: stored });
@@ -66,7 +67,11 @@ export async function admitTask(
 }
 
 /** Undefined if the task has limits, and only code can tell its needs. */
-function definedFor(task: Task, { definitions, offers }: Queue): Pick<Arrival, "needs" | "options"> | undefined {
+async function definedFor(
+  service: Service,
+  task: Task,
+  { definitions, offers }: Queue,
+): Promise<Pick<Arrival, "needs" | "options"> | undefined> {
   const { activity, input } = task.input;
   const computed = task.data.needs;
   const definition = newestOf(definitions, activity);
@@ -75,7 +80,12 @@ function definedFor(task: Task, { definitions, offers }: Queue): Pick<Arrival, "
     return isUnknown ? undefined : { needs: computed ?? [] };
   }
   const { Timeout, Priority: priority } = definition;
-  const needs = needsOf(definition, input, computed);
+  // The fields of a large input are in the store. They are read only if the caller has not computed the needs.
+  const fields = fieldsIn(definition);
+  const known = needsOf(definition, input, computed);
+  const isHidden = known === undefined && fields.length > 0 && isReference(input);
+  const read = isHidden ? await service.fields?.(input, fields) : undefined;
+  const needs = read === undefined ? known : needsOf(definition, read, computed);
   return needs && { needs, options: { timeoutMs: Timeout && Math.round(Timeout * 1000), priority } };
 }
 
@@ -89,6 +99,12 @@ export async function leave(service: Service, { state, input }: Task, why: strin
     await service.request({ method: "POST", path: statePath(ID, "/lock"), body });
   }
   return { kind: "left", why };
+}
+
+/** Tells the rates that the task has begun. Undefined if they have counted it already. */
+export function spentBy({ state }: Task): PatchBody | undefined {
+  const Spend = reservedIn(state);
+  return Spend.length > 0 ? { Spend } : undefined;
 }
 
 /** What the next write of the task tells its limits. */

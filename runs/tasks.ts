@@ -18,7 +18,7 @@ import * as rules from "../protocol/task.js";
 import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
 import type { Service } from "./service.js";
 import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
-import { admitTask, leave, placesIn, readQueue, type Queue } from "./task-limits.js";
+import { admitTask, leave, placesIn, readQueue, spentBy, type Queue } from "./task-limits.js";
 import { statePath } from "../protocol/paths.js";
 
 export interface Poll {
@@ -29,6 +29,8 @@ export interface Poll {
   readonly worker: string;
   /** The worker knows the forms of protocol/large-values.ts. */
   readonly readsForms: boolean;
+  /** The worker sends a heartbeat as soon as it has begun a task. */
+  readonly reportsBegin: boolean;
   readonly waitMs: number;
   readonly max: number;
   readonly leaseMs: number;
@@ -42,6 +44,8 @@ type HandOut = StateOut & LeaseOut;
 const givenBack = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
 /** Hand-outs that one request looks at without finding an attempt. */
 const roundsMax = 100;
+/** A worker that does not report the beginning of its tasks must begin each within this time. */
+const beginWithin = "1s";
 /** The service grants no shorter lease. */
 const leaseMinMs = 1000;
 /** It completes "The activity …", and has no comma, because it goes into a header. */
@@ -101,7 +105,7 @@ async function take(service: Service, state: HandOut, poll: Poll, queue: Queue):
   return void (await giveBack(service, state));
 }
 
-/** A rate counts the task before its worker gets it. */
+/** A rate keeps its place for the task until the worker has begun, because a late start would come too close to the next ones. */
 async function begin(
   service: Service,
   task: Task,
@@ -113,7 +117,10 @@ async function begin(
   if (!("attempt" in step))
     return void (await store(service, task, step, { Lock, places }).catch(unless("already_resolved")));
   const { attempt, checkpoint = places && rules.next(task.data) } = step;
-  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...places });
+  const isReserved = places?.Free?.length === 0 && (await service.has("lateSpends"));
+  const late = poll.reportsBegin ? { Spend: undefined } : { SpendAfter: beginWithin };
+  const told = { ...places, ...(isReserved && late) };
+  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...told });
   const { timeoutMs, heartbeatMs } = rules.limitsOf(task);
   const held = { ...task, data: checkpoint ?? task.data };
   const needsDetails = (timeoutMs ?? heartbeatMs ?? checkpoint) !== undefined;
@@ -131,6 +138,7 @@ async function begin(
     ...{ LastDetails: attempt.details ?? null, Headers: task.data.headers ?? {}, Lock, ...lease },
     ...(timeoutMs !== undefined && { TimeoutMs: timeoutMs }),
     ...(heartbeatMs !== undefined && { HeartbeatMs: heartbeatMs }),
+    ...(isReserved && { AwaitsBegin: true }),
   };
 }
 
@@ -159,13 +167,15 @@ export interface Heartbeat {
   readonly forMs: number;
   /** It only extends the lease. The activity stays silent. */
   readonly isKeepAlive: boolean;
+  /** False while the worker still prepares the attempt, for example by downloading its input. */
+  readonly hasBegun: boolean;
 }
 
 /** @throws `not_found`; `lock_error` if the lease is over, or the attempt has exceeded a limit */
 export async function heartbeat(
   service: Service,
   id: string,
-  { lock, details, forMs, isKeepAlive }: Heartbeat,
+  { lock, details, forMs, isKeepAlive, hasBegun }: Heartbeat,
 ): Promise<HeartbeatOut> {
   const held = await heldTask(service, id, lock);
   if (held === undefined) throw service.error("lock_error", `This lock does not hold ${id}.`);
@@ -173,6 +183,8 @@ export async function heartbeat(
   const excess = rules.excessOf(task, attempt, nowMs, holder.details);
   if (excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
   const heard = { ...attempt, ...(!isKeepAlive && { heardAt: nowMs }), ...(details !== undefined && { details }) };
+  const places = hasBegun ? spentBy(task) : undefined;
+  if (places) await patchState(service, id, { Lock: lock, Hold: true, ...places });
   const lease = await extend(service, task, heard, { Lock: lock, forMs });
   const interruption = rules.interruptionOf(task);
   return { Cancelled: interruption !== undefined, ...(interruption && { Reason: interruption.message }), ...lease };
@@ -236,9 +248,12 @@ export async function endAttempt(service: Service, id: string, Lock: string, end
     const { task, attempt, holder, nowMs } = held;
     const excess = end.kind === "fail" ? undefined : rules.excessOf(task, attempt, nowMs, holder.details);
     const change = excess ? rules.fail(task, attempt, { error: excess }, nowMs) : changeOf(held, end);
-    const stored = await store(service, task, change, { Lock, requestId: excess ? undefined : requestId }).catch(
-      unless("already_resolved"),
-    );
+    const places = spentBy(task);
+    const stored = await store(service, task, change, {
+      Lock,
+      places,
+      requestId: excess ? undefined : requestId,
+    }).catch(unless("already_resolved"));
     if (stored && excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
     if (stored) return answerOf(service, stored);
   }

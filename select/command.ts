@@ -64,6 +64,8 @@ export interface Extras {
   /** Names of places to give back, and of places at rates that have started. These and `rest`: from cluster version 3 on. */
   readonly free?: readonly string[];
   readonly spend?: readonly string[];
+  /** `spend` takes effect after this time, unless a later request spends the places before. From cluster version 4 on. */
+  readonly spendAfterMs?: number;
   readonly rest?: readonly Rest[];
 }
 

@@ -35,6 +35,8 @@ describe("the API", () => {
     endTraits: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", AtEnd: ["c"] }] }],
     references: ["ops", "POST /select", { Cases: [{ Op: 1, Chan: "a/1/result", OfRun: 0 }] }],
     timely: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", Selects: [{ ID: "s", Choice: "timely" }] }] }],
+    endedRests: ["ops", "PUT /state/a", { Rest: [{ Limit: "b", For: null }] }],
+    lateSpends: ["ops", "PUT /state/a", { SpendAfter: "1s" }],
   } satisfies Record<RefusedFeature, [token: string, request: string, body: object]>;
 
   test.each(Object.keys(requests) as RefusedFeature[])("refuses %s until the cluster has it", async (feature) => {

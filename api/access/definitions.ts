@@ -91,11 +91,13 @@ export async function checkedTakes(
 
 async function listedNeeds(node: Pick<Node, "state">, type: string): Promise<Need[]> {
   const { record } = await node.state(definitionId(type), { stale: true, minIndex: 0 });
-  const limits = definitionsIn(record?.data && JSON.parse(decoder.decode(record.data))).flatMap(limitsIn);
-  return limits.map((limit) => ({
+  const list = definitionsIn(record?.data && JSON.parse(decoder.decode(record.data)));
+  const stopped = list.flatMap(({ Stops = [] }) => Stops.map(({ Limit }) => ({ limit: namespaceOf(type) + Limit })));
+  const listed = list.flatMap(limitsIn).map((limit) => ({
     limit: namespaceOf(type) + ruleId(limit),
     ...(limit.defined.Full && { full: limit.defined.Full }),
   }));
+  return [...listed, ...stopped];
 }
 
 function plainStart({ notBeforeMs }: Take): CaseSpec {

@@ -5,6 +5,7 @@ import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type AnswerOf, type Until } from "../../select/outcome.js";
 import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
+import { eventInbox, inboxChannel } from "../../protocol/names.js";
 import {
   accepted,
   bodyOf,
@@ -37,7 +38,21 @@ const untils = [...statuses, "ended", "stopped"] as const;
 
 export async function putState(exchange: Exchange): Promise<Reply> {
   const target = targetOf(exchange);
-  return write(exchange, putCommand(await neededBodyOf(exchange, "PutBody"), target));
+  const command = putCommand(await neededBodyOf(exchange, "PutBody"), target);
+  checkEvent(exchange, command);
+  return write(exchange, command);
+}
+
+/** Bytes that a request needs besides an event, to start the run of its window. */
+const windowBytes = 4096;
+
+/** Without a store, no worker could pass on an event that fills a request, and all later events of its key would wait. */
+function checkEvent({ api }: Exchange, { id, send, ifEnded }: PutCommand): void {
+  const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
+  if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
+  if (ifEnded === undefined || send?.chan !== inboxChannel(id, eventInbox)) return;
+  const advice = "Store it elsewhere and send its name, or start the nodes with --values-to URL";
+  throw new SlctError("too_large", `An event of a batch or a debounce has at most ${bytesMax} bytes. ${advice}.`);
 }
 
 export async function patchState(exchange: Exchange): Promise<Reply> {

@@ -27,6 +27,7 @@ export const pollQueue: RunHandler = async (exchange, service) => {
     serves,
     worker: workerOf(req),
     readsForms: req.headers["slct-values"] === "true",
+    reportsBegin: req.headers["slct-begun"] === "true",
     ...limits,
     warn: (text) => warn(res, text),
   });
@@ -34,13 +35,14 @@ export const pollQueue: RunHandler = async (exchange, service) => {
 };
 
 export const beatTask: RunHandler = async (exchange, service) => {
-  const { Lock, Details, For, KeepAlive } = await neededBodyOf(exchange, "HeartbeatBody");
+  const { Lock, Details, For, KeepAlive, Begun } = await neededBodyOf(exchange, "HeartbeatBody");
   const forMs = leaseMsOf(For);
   const beat = {
     lock: lockIn(exchange, Lock),
     details: valueOf(Details, "Details"),
     forMs,
     isKeepAlive: KeepAlive ?? false,
+    hasBegun: Begun ?? true,
   };
   return json(200, await heartbeat(service, idOf(exchange), beat), exchange.api.node.appliedIndex);
 };

@@ -1271,6 +1271,46 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     },
     required: ["Timers", "Cursor"],
   },
+  TakeLimits: {
+    description: "A page of the limits that programs have created for their takes.",
+    type: "object",
+    properties: {
+      Limits: {
+        type: "array",
+        items: {
+          type: "object",
+          properties: {
+            ID: { type: "string" },
+            Limit: {
+              description: "The value of a state that is a limit.",
+              type: "object",
+              properties: {
+                Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+                Period: { description: "In seconds.", type: "number" },
+                Keys: {
+                  description: "Keys with a value of their own.",
+                  type: "object",
+                  additionalProperties: {
+                    description: "So much at once, or so much in each period.",
+                    type: "object",
+                    properties: {
+                      Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+                      Period: { description: "In seconds.", type: "number" },
+                    },
+                    required: ["Count"],
+                  },
+                },
+              },
+              required: ["Count"],
+            },
+          },
+          required: ["ID", "Limit"],
+        },
+      },
+      Cursor: { type: ["string", "null"] },
+    },
+    required: ["Limits", "Cursor"],
+  },
   Workers: {
     description: "The workers that this node has seen.",
     type: "object",
@@ -1885,18 +1925,26 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   Value: { description: "Such as `5`, `100/15m` or `none`.", type: "string" },
                   Key: {
                     description:
-                      "A field of the input, with dots for a nested one. `code`: only a function of the worker or the caller can compute it.",
+                      "A field of the input, with dots for a nested one, and its value if an input lacks it. `code`: only a function of the worker or the caller can compute it.",
                     anyOf: [
                       { const: "code" },
-                      { type: "object", properties: { Field: { type: "string" } }, required: ["Field"] },
+                      {
+                        type: "object",
+                        properties: { Field: { type: "string" }, Default: { description: "Any JSON." } },
+                        required: ["Field"],
+                      },
                     ],
                   },
                   Weight: {
                     description:
-                      "A field of the input, with dots for a nested one. `code`: only a function of the worker or the caller can compute it.",
+                      "A field of the input, with dots for a nested one, and its value if an input lacks it. `code`: only a function of the worker or the caller can compute it.",
                     anyOf: [
                       { const: "code" },
-                      { type: "object", properties: { Field: { type: "string" } }, required: ["Field"] },
+                      {
+                        type: "object",
+                        properties: { Field: { type: "string" }, Default: { description: "Any JSON." } },
+                        required: ["Field"],
+                      },
                     ],
                   },
                   Full: {
@@ -1906,6 +1954,21 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   Attempts: { description: "Each attempt of the activity counts for the rate.", type: "boolean" },
                 },
                 required: ["Kind", "Value"],
+              },
+            },
+            Stops: {
+              description:
+                "Limits that an operator has stopped, and that this definition lacks. Its runs wait there until the stop ends.",
+              type: "array",
+              items: {
+                description: "A limit that is 0.",
+                type: "object",
+                properties: {
+                  Limit: { description: "The ID of its state, without the namespace.", type: "string" },
+                  Field: { description: "The field of the input that has its key.", type: "string" },
+                  Keys: { description: "Only these keys are stopped.", type: "array", items: { type: "string" } },
+                },
+                required: ["Limit"],
               },
             },
           },
@@ -1939,6 +2002,10 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           type: "number",
         },
         HeartbeatMs: { type: "number" },
+        AwaitsBegin: {
+          description: "A rate keeps a place for the task until its first heartbeat says that it has begun.",
+          const: true,
+        },
       },
       required: [
         "ID",

@@ -255,6 +255,11 @@ export const parameters = {
     { enum: ["true"] },
     "The worker reads references and bytes in the input of a task.",
   ),
+  SlctBegun: header(
+    "Slct-Begun",
+    { enum: ["true"] },
+    "The worker sends a heartbeat as soon as it has begun a task that has AwaitsBegin.",
+  ),
   SessionWorker: {
     ...header("Slct-Worker", text, "The name of the worker, unique to one start of its program."),
     required: true,

@@ -198,7 +198,17 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /queue/{queue}/poll": {
     summary: "Take activity tasks from a queue, or wait for one.",
-    parameters: ["queue", "activities", "wait", "max", "lease", "SlctWorker", "SlctValues", "SlctMinIndex"],
+    parameters: [
+      "queue",
+      "activities",
+      "wait",
+      "max",
+      "lease",
+      "SlctWorker",
+      "SlctValues",
+      "SlctBegun",
+      "SlctMinIndex",
+    ],
     answers: { 200: "Tasks" },
   },
   "POST /run/{id}/heartbeat": ofTask(
@@ -450,6 +460,11 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     summary: "List timers, NotBefore times, and the ends of leases and delays, the next one first.",
     parameters: [...page],
     answers: { 200: "Timers" },
+  },
+  "GET /limits": {
+    summary: "List the limits that programs have created for their takes.",
+    parameters: [...page],
+    answers: { 200: "TakeLimits" },
   },
   "GET /workers": {
     summary: "List the workers that have polled in the last five minutes, with their workflows and activities.",

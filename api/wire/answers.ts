@@ -11,7 +11,8 @@ import type { HandOut } from "../../select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
 import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
 import type { Chunk } from "./json-writer.js";
-import { limitOut, needOut, placeOut } from "./limits.js";
+import { limitOut } from "../../select/inspect/takes.js";
+import { needOut, placeOut } from "./limits.js";
 import { splitLabel } from "./traits.js";
 
 // --------------------------------------------------------------------------------------------------------- states

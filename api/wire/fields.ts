@@ -89,7 +89,7 @@ const synonyms: readonly (readonly [string, string])[] = [
 const lenient: ReadonlySet<string> = new Set([
   ...["Error.Class", "Error.Frames", "Error.Cause"],
   ...["If", "Force", "Amend", "Nest", "Reopen", "Replace", "IfOpen", "Send", "IfEnded", "Inherit"],
-  ...["AtEnd", "ResumeOn", "Limit", "Free", "Spend", "Rest", "Needs", "As", "Evict", "Revocable"],
+  ...["AtEnd", "ResumeOn", "Limit", "Free", "Spend", "SpendAfter", "Rest", "Needs", "As", "Evict", "Revocable"],
   "OfRun",
 ]);
 

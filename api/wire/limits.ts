@@ -1,11 +1,12 @@
 /**
  * Limits on the wire: the trait `Limit`, the needs of a take, and `Rest`, in requests and in answers.
  */
-import type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../../protocol/answers.js";
+import type { NeedOut, PlaceOut } from "../../protocol/answers.js";
 import { SlctError } from "../../protocol/errors.js";
 import { countMax, keysMax } from "../../protocol/limits.js";
 import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/requests.js";
 import type { Rest } from "../../select/command.js";
+import { boundOut } from "../../select/inspect/takes.js";
 import type { Bound, Limit, Need, Place, Raw } from "../../select/types.js";
 import type { Rules } from "../rules.js";
 import { checkBody } from "./checks.js";
@@ -94,15 +95,6 @@ export function parseRests(bodies: readonly RestBody[], rules: Rules): Rest[] {
 }
 
 // -------------------------------------------------------------------------------------------------------- answers
-
-export function limitOut(limit: Limit): LimitTraitOut {
-  const keys = limit.keys?.map(([key, bound]) => [key, boundOut(bound)] as const);
-  return { ...boundOut(limit), ...(keys && { Keys: Object.fromEntries(keys) }) };
-}
-
-function boundOut({ count, periodMs }: Bound): BoundOut {
-  return { Count: count, ...(periodMs !== undefined && { Period: periodMs / 1000 }) };
-}
 
 export function needOut({ limit, key, weight, full, fallback }: Need): NeedOut {
   return present({ Limit: limit, Key: key, Weight: weight, Full: full, Default: fallback && boundOut(fallback) });

@@ -209,6 +209,7 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     replace: parsePlaces(body.Replace, "Replace"),
     free: parsePlaces(Free, "Free"),
     spend: parsePlaces(Spend, "Spend"),
+    spendAfterMs: body.SpendAfter == null ? undefined : afterMs(body.SpendAfter, "SpendAfter"),
     rest: Rest == null ? undefined : parseRests(Rest, rules),
   });
 }

@@ -6,10 +6,10 @@ import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
-import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
+import type { TakeLimitsOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { placesMax } from "../../protocol/waiting.js";
 import { existing } from "../../select/inspect/partners.js";
-import { claimRows, rowsAhead } from "../../select/inspect/takes.js";
+import { claimRows, limitOut, rowsAhead } from "../../select/inspect/takes.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups } from "../../select/inspect/findings.js";
 import type { Pulse } from "../../protocol/pulse.js";
@@ -18,6 +18,7 @@ import { historyOf, whyOf } from "../../select/inspect/state.js";
 import { Traffic } from "../../select/inspect/traffic.js";
 import { Workers } from "../../select/inspect/workers.js";
 import { dueOf, keys } from "../../select/keys.js";
+import { limitsKey } from "../../select/limits/lists.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Deadline } from "../../select/timer.js";
 import type { Meta, State } from "../../select/types.js";
@@ -110,6 +111,8 @@ export class Inspector {
         return this.#groups(pacer, question);
       case "timers":
         return this.#timers(question);
+      case "limits":
+        return this.#limits(reader, question);
       case "workers":
         return this.#roster.workers({ reader, prefix: name, nowMs: this.#nowMs() });
       case "queues":
@@ -157,6 +160,17 @@ export class Inspector {
     const query = { prefix: name, status: "waiting", limit: examinedMax, ...(cursor && { cursor }) } as const;
     const Cursor = await pacer.page((visit) => search(this.#store, query, visit), examine);
     return { Groups: [...groups.values()].sort((a, b) => b.Count - a.Count), Complete: reader.isComplete, Cursor };
+  }
+
+  async #limits(reader: Reader, question: Question): Promise<TakeLimitsOut> {
+    const Limits: TakeLimitsOut["Limits"][number][] = [];
+    const last = await scan(this.#store, limitsKey, { ...question, prefix: question.name }, (value) => {
+      const ID = value as string;
+      const { limit } = reader.state(ID) ?? {};
+      if (limit) Limits.push({ ID, Limit: limitOut(limit) });
+      return { id: ID, full: Limits.length >= question.limit };
+    });
+    return { Limits, Cursor: last ?? null };
   }
 
   async #timers(question: Question): Promise<TimersOut> {

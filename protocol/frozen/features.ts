@@ -211,8 +211,16 @@ export const features = {
     before: "refuse",
     fields: ["Rest[].For"],
     refusal: "A rest can be ended",
-    without: "This applies only to `null`. `slct limit release` cannot end a hold.",
+    without: "This applies only to `null`. `slct limit reset --hold` cannot end a hold.",
   },
+  lateSpends: {
+    since: 4,
+    before: "refuse",
+    fields: ["SpendAfter"],
+    refusal: "A commit can have SpendAfter",
+    without: "A rate counts the task of a Python or HTTP worker when the node delivers it, not when it begins.",
+  },
+  listedLimits: { since: 4, before: "off", without: "`slct limit ls` does not list the limits of takes." },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

@@ -156,9 +156,12 @@ def _or_failure(convert: Callable[..., Any], *args: Any) -> Any:
 
 
 class Execution:
-    """One call of a function. `ended` has its outcome when it has returned."""
+    """One call of a function. `begun` is done when its code runs, and `ended` has its outcome when it has returned."""
 
     def __init__(self, activity: Activity, input: Any, task: Task, loop: asyncio.AbstractEventLoop) -> None:
+        self.begun: Future[None] = Future()
+        self.begun.set_running_or_notify_cancel()
+        self._is_async = activity.is_async
         self.ended: Future[Outcome] = Future()
         self.ended.set_running_or_notify_cancel()
         self._call = functools.partial(activity.call, input, task)
@@ -168,6 +171,8 @@ class Execution:
 
     def run(self, on_return: Callable[[], object] = lambda: None) -> None:
         """A coroutine goes on in the event loop, also one that a plain decorator has hidden."""
+        if not self._is_async:
+            self.begun.set_result(None)
         try:
             output = self._call()
             outcome = None if inspect.iscoroutine(output) else _returned(output)
@@ -200,6 +205,9 @@ class Execution:
 
         self._awaiting = self._loop.create_task(_await(coroutine))
         self._awaiting.add_done_callback(end)
+        if self._is_async:
+            # The loop calls this after the first step of the coroutine.
+            self._loop.call_soon(self.begun.set_result, None)
         if self._task.cancelled:
             self._awaiting.cancel()
 

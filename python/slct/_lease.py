@@ -25,6 +25,8 @@ log = logging.getLogger("slct.worker")
 
 # In seconds. The answer to a renewal tells of a cancellation, so renewals are far more frequent than the lease needs.
 RENEW_EVERY = 1.0
+# A function that ends within this time needs no heartbeat to tell its rate that it has begun.
+BEGIN_PAUSE = 0.02
 # An outcome is sent until the lease ends, and at least so long.
 REPORT_MIN = 5.0
 # At the end of the grace, a function has so long to notice its cancellation before another worker gets the task.
@@ -66,6 +68,8 @@ class Lease:
         self._sent_beat = self._last_beat
         self._loop = asyncio.get_running_loop()
         self._has_beaten = asyncio.Event()
+        self._has_begun = asyncio.Event()
+        self._is_begin_told = not wire.get("AwaitsBegin")
         self._is_refused = False
         # Replaces the outcome of the function.
         self._verdict: Outcome | None = None
@@ -106,6 +110,8 @@ class Lease:
         if self._task.cancelled:
             return _NOT_BEGUN
         self._execution = runner.start(activity, input, self._task)
+        if self._wire.get("AwaitsBegin"):
+            asyncio.wrap_future(self._execution.begun).add_done_callback(lambda _: self._has_begun.set())
         outcome = await asyncio.wrap_future(self._execution.ended)
         large = outcome.body.get("Output")
         return await self._upload(large) if isinstance(large, Large) else outcome
@@ -188,7 +194,11 @@ class Lease:
         """Returns why the lease is lost."""
         every = min(RENEW_EVERY, self._requests.lease / 4, self._silence_max / 4)
         while True:
-            await asyncio.sleep(every / 2)
+            if await self._until_begin_is_due(every / 2):
+                await asyncio.sleep(BEGIN_PAUSE)
+                with suppress(SlctError):
+                    await self._send_heartbeat(self._lease_end - time.monotonic())
+                continue
             if self._transfer is not None:
                 self._beat(None)
             if self._last_beat is self._sent_beat:
@@ -202,9 +212,21 @@ class Lease:
                 if error.code in _LOST or time.monotonic() >= self._lease_end:
                     return error.message
 
+    async def _until_begin_is_due(self, timeout: float) -> bool:
+        """Waits for `timeout`. Returns True earlier, and only once, if a rate must learn that the function has begun."""
+        if self._is_begin_told:
+            await asyncio.sleep(timeout)
+            return False
+        with suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(self._has_begun.wait(), timeout)
+        self._is_begin_told = self._has_begun.is_set()
+        return self._is_begin_told
+
     async def _send_heartbeat(self, retry_for: float) -> None:
         beat = self._last_beat
         body: dict[str, Any] = {"For": self._requests.lease, "KeepAlive": beat is self._sent_beat}
+        if self._wire.get("AwaitsBegin") and not self._has_begun.is_set():
+            body["Begun"] = False
         if beat is not self._sent_beat and beat[1] is not None and not self._is_refused:
             body["Details"] = beat[1]
         try:

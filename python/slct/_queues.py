@@ -30,7 +30,7 @@ class Requests:
         """After a lost answer it returns at once, so that the worker can look for the tasks that were in it."""
         query = {"serves": serves, "max": most, "lease": self.lease}
         request = self._request(Request("GET", self.namespace.path("queue", queue, "poll"), query))
-        headers = {**request.headers, "slct-values": "true"}
+        headers = {**request.headers, "slct-values": "true", "slct-begun": "true"}
         return replace(request, headers=headers, wait=POLL_WAIT if waits else 0, waits_again=False)
 
     def leases(self, queue: str, cursor: str | None) -> Request:

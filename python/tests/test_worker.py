@@ -7,6 +7,7 @@ import json
 import re
 import sys
 import threading
+import time
 from dataclasses import dataclass
 
 import pytest
@@ -294,6 +295,24 @@ def test_a_worker_alone_serves_an_activity_with_a_limit(client, call, serve, nam
     assert len(begun) == 1
     may_end.set()
     assert [run.result(timeout=PATIENCE) for run in runs] == [True, True]
+
+
+def test_a_rate_counts_a_task_when_its_function_begins(call, serve):
+    blocks, begun = threading.Event(), []
+
+    async def block():
+        blocks.set()
+        time.sleep(2)
+
+    async def limited():
+        begun.append(time.monotonic())
+
+    serve(block, limited)
+    call("block")
+    assert blocks.wait(PATIENCE)
+    for run in [call("limited", rate="1/500ms") for _ in range(2)]:
+        run.result(timeout=PATIENCE)
+    assert begun[1] - begun[0] >= 0.49
 
 
 def test_a_worker_runs_in_the_event_loop_of_the_program(cluster, name):

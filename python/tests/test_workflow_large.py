@@ -1,6 +1,7 @@
 """Large values and bytes in workflows, which the host passes on as references."""
 
 import sys
+from dataclasses import dataclass
 
 import httpx
 import pytest
@@ -103,13 +104,20 @@ def test_channels_and_details_stay_plain_json(slct_cluster):
 
 
 @with_store
-def test_a_limit_reads_the_field_of_a_large_input(slct_cluster):
+def test_a_limit_reads_the_field_of_a_large_input_or_its_default(slct_cluster):
+    @dataclass
+    class Order:
+        scan: str
+        tenant: str = "a"
+
     @slct.workflow(version=1, concurrency=slct.Limit(1, key="tenant"))
-    async def limited(order):
+    async def limited(order: Order):
         await slct.inbox("go")
 
     slct_cluster.worker([limited])
-    runs = [slct_cluster.client.start(limited, {"tenant": tenant, "scan": BINARY}) for tenant in "aba"]
+    scan = "x" * 5 * MEBIBYTE
+    inputs = [{"scan": scan, "tenant": "a"}, {"scan": scan, "tenant": "b"}, {"scan": ""}]
+    runs = [slct_cluster.client.start("limited", input) for input in inputs]
     assert [run.get().status for run in runs[:2]] == ["waiting", "waiting"]
     for run in runs[1:]:
         run.tell("go")

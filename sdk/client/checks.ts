@@ -173,7 +173,7 @@ const checks: Readonly<Record<string, Check>> = {
   listRuns: { at: 0, kinds: runs },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
   listQueues: { at: 0, kinds: { prefix: anyText, types: listOf("texts", text), ...read } },
-  listLimits: { at: 0, kinds: read },
+  listLimits: { at: 0, kinds: { takes: flag, ...read } },
   listDefinitions: { at: 0, kinds: read },
   removeDefinition: { at: 2, kinds: call },
   setLimit: { at: 2, kinds: call, first: limitOf },
@@ -299,7 +299,7 @@ function actionOf(where: string, action: unknown, options: unknown, which: unkno
 function limitOf(where: string, name: unknown, _: unknown, values: unknown): unknown {
   const value = kind("a number, a text or null", (one) => one === null || typeof one === "number" || text.fits(one));
   const kinds: KindsOf<LimitValues> = {
-    ...{ concurrency: value, rate: value, keyed: flag },
+    ...{ concurrency: value, rate: value, keyed: flag, hold: kind("null", (one) => one === null) },
     ...withValues({ key: anyText }, Object(values) as object),
   };
   refuseAny(where, [...problemsOf({ name }, { name: required(text) }), ...problemsOf(values ?? null, kinds)]);

@@ -3,9 +3,10 @@
  */
 import type { DefinitionOut } from "../../protocol/definitions.js";
 import type { LimitOut } from "../../protocol/limits.js";
-import { declareAll, listDefinitions, predicted, removeDefinition } from "../../runs/definitions.js";
+import { declareAll, endStops, listDefinitions, predicted, removeDefinition } from "../../runs/definitions.js";
 import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";
 import type { Service } from "../../runs/service.js";
+import { listTakeLimits, setTakeLimit } from "../../runs/take-limits.js";
 import { withTake, type Spawn } from "../values/start.js";
 import { serviceOf, type Access } from "./access.js";
 import type { CallOptions, ReadOptions } from "./request.js";
@@ -23,6 +24,8 @@ export interface LimitValues {
   readonly key?: string;
   /** If a definition has a limit for each key and one for all runs, true changes the first. Default: the second. */
   readonly keyed?: boolean | undefined;
+  /** `null` ends the hold that a step has set with `holdQueue`. It needs cluster version 4. */
+  readonly hold?: null | undefined;
 }
 
 export type LimitCalls = ReturnType<typeof limitCalls>;
@@ -30,19 +33,33 @@ export type LimitCalls = ReturnType<typeof limitCalls>;
 export function limitCalls(access: Access) {
   return {
     /** Lists the limits that workers have declared. */
-    async listLimits(options: ReadOptions = {}): Promise<LimitOut[]> {
-      return (await listRules(serviceOf(access, options))).map(limitOut);
+    async listLimits(
+      options: ReadOptions & {
+        /** Also lists the limits that programs have created for their takes. It needs cluster version 4. */
+        readonly takes?: boolean | undefined;
+      } = {},
+    ): Promise<LimitOut[]> {
+      const service = serviceOf(access, options);
+      const ofTakes = options.takes ? await listTakeLimits(service) : [];
+      return [...(await listRules(service)).map(limitOut), ...ofTakes];
     },
 
     /**
      * Changes a declared limit at once, including for runs that wait. The value stays until a deployment changes the
      * value in the code. 0 stays even then.
-     * @param name a workflow, `queue:activity`, or the name of a shared limit
+     * @param name a workflow, `queue:activity`, or the name of a shared limit or of a limit for takes
      * @throws SlctError `not_found`, `bad_request`; `too_many` if 100 keys have a value of their own
      */
-    setLimit(name: string, values: LimitValues, options: CallOptions = {}): Promise<LimitOut[]> {
-      const { concurrency, rate, key, keyed: isKeyed } = values;
-      return setLimit(serviceOf(access, options), name, { values: { concurrency, rate }, key, isKeyed });
+    async setLimit(name: string, values: LimitValues, options: CallOptions = {}): Promise<LimitOut[]> {
+      const { concurrency, rate, key, keyed: isKeyed, hold } = values;
+      const change = { values: { concurrency, rate }, key, isKeyed, endsHold: hold === null };
+      const service = serviceOf(access, options);
+      const rules = await listRules(service);
+      const ofTakes = rules.some((rule) => rule.name === name) ? undefined : await setTakeLimit(service, name, change);
+      if (ofTakes) return [ofTakes];
+      const changed = await setLimit(service, rules, name, change);
+      await endStops(service);
+      return changed;
     },
 
     /** Lists the workflows and activities whose workers have declared a timeout, a priority or limits. */
@@ -71,12 +88,16 @@ export function limitCalls(access: Access) {
 }
 
 /** A worker calls it when it starts. */
-export function declareDefinitions(access: Access, definitions: readonly DefinitionOut[], options: CallOptions) {
+export function declareDefinitions(
+  access: Access,
+  definitions: readonly DefinitionOut[],
+  { worker, ...options }: CallOptions & { readonly worker?: string | undefined },
+) {
   const service = serviceOf(access, options);
   // A proxy can hide the cluster version. The worker then tries, because a node refuses what it cannot store.
   const has: Service["has"] = async (feature) =>
     (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
-  return declareAll({ ...service, has }, definitions);
+  return declareAll({ ...service, has }, definitions, worker);
 }
 
 /** A new run with what its definition says, as far as this client or the cluster knows that. */

@@ -14,7 +14,7 @@ const values =
 /** Lists of selects, whose IDs are not those of states. */
 const selects = /^(selects|add)$/i;
 /** Routes that cover all names unless they get a prefix. */
-const lists = /^\/(state|channel|events|findings|waits|timers|leases|run|workers|queues)$/;
+const lists = /^\/(state|channel|events|findings|waits|timers|leases|run|workers|queues|limits)$/;
 
 interface Request {
   readonly method: string;

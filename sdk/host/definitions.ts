@@ -6,7 +6,7 @@ import { batch, debounce } from "../library/windows.js";
 import { scheduler } from "../library/schedules/scheduler.js";
 import type { AnyProcess } from "../process/definition.js";
 import type { OwnContext } from "../process/instance.js";
-import type { Keyed } from "../process/limits.js";
+import type { Defaults, Keyed } from "../process/limits.js";
 import { workflow } from "../process/workflow.js";
 import { hostReadBytesMax } from "../values/coding.js";
 import { Execution, type Surroundings } from "./execution.js";
@@ -41,6 +41,8 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
   return Object.assign(workflow(Name, options, run), { isHosted: true as const, readBytesMax: 0 });
 }
 
-function limitOf<Value>({ Limit, Key, Weight, Name, Full }: DeclaredLimit<Value>): Keyed<never, Value> {
-  return { limit: Limit, ...present({ keyField: Key, weightField: Weight, name: Name, full: Full }) };
+function limitOf<Value>(declared: DeclaredLimit<Value>): Keyed<never, Value> & Defaults {
+  const { Limit, Key, Weight, KeyDefault, WeightDefault, Name, Full } = declared;
+  const defaults = present({ keyDefault: KeyDefault, weightDefault: WeightDefault });
+  return { limit: Limit, ...present({ keyField: Key, weightField: Weight, name: Name, full: Full }), ...defaults };
 }

@@ -48,6 +48,9 @@ export interface DeclaredLimit<Value> {
   readonly Limit: Value;
   readonly Key?: string;
   readonly Weight?: string;
+  /** The values of these fields if an input lacks them. */
+  readonly KeyDefault?: Json;
+  readonly WeightDefault?: Json;
   readonly Name?: string;
   readonly Full?: "wait" | "drop" | "replace";
 }

@@ -126,7 +126,10 @@ const messages: Record<WorkerMessage["Is"], SchemaObject> = {
 };
 
 function limitsOf(Limit: SchemaObject): SchemaObject {
-  const limit = object({ Limit }, { Key: name, Weight: name, Name: name, Full: oneOf("wait", "drop", "replace") });
+  const limit = object(
+    { Limit },
+    { Key: name, Weight: name, KeyDefault: {}, WeightDefault: {}, Name: name, Full: oneOf("wait", "drop", "replace") },
+  );
   return { if: { type: "array" }, then: listOf(limit), else: limit };
 }
 

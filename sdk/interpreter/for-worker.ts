@@ -32,3 +32,4 @@ export {
 export { hasChangesOf, hasNewKeys, withOlderWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
 export { takeAborted, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
+export { placesAround } from "./lost-places.js";

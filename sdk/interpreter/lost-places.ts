@@ -9,7 +9,7 @@ import { resultChannel } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { placeName } from "../../protocol/run.js";
 import { hasPlace, withPlaceName } from "./places.js";
-import type { Run } from "./run.js";
+import type { HeldPlace, Run } from "./run.js";
 
 /** For a branch, the number of its first operation that waits. */
 type Barriers = Map<string, number>;
@@ -42,6 +42,16 @@ export function selectsForLost(run: Run): SelectBody[] {
     addBarrier(barriers, op, busy);
   }
   return selects;
+}
+
+/** The places that the code has taken before this operation, in its branch or around it. */
+export function placesAround(run: Run, op: string): HeldPlace[] {
+  const busy = busyBranches(run);
+  return [...run.places].flatMap(([take, place]) => {
+    const barriers: Barriers = new Map();
+    addBarrier(barriers, take, busy);
+    return isBehind(barriers, op) ? place : [];
+  });
 }
 
 /** A branch that waits for nothing has ended, and may have returned its place. So that belongs to the code around it. */

@@ -15,7 +15,7 @@ import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
 import { excludeOlderWorkers } from "./earlier.js";
-import { waitsForPlace } from "./lost-places.js";
+import { placesAround, waitsForPlace } from "./lost-places.js";
 import { usePlaces } from "./places.js";
 import {
   died,
@@ -181,10 +181,13 @@ export function mayRetry({ retries }: Run, { op, aborted, policy }: OpenStep, th
 }
 
 /** The timer after so many attempts has fired. */
-export function wakeStep({ open, retries }: Run, { op, attempts }: { op: string; attempts: number }): void {
+export function wakeStep(run: Run, { op, attempts }: { op: string; attempts: number }): void {
+  const { open, retries } = run;
   const step = open.get(op);
-  if (step?.kind === "step" && step.state === "sleeping" && retries.get(op)?.attempts === attempts)
-    open.setState(step, "due");
+  if (step?.kind !== "step" || step.state !== "sleeping" || retries.get(op)?.attempts !== attempts) return;
+  open.setState(step, "due");
+  // A rate counts each attempt, so the step waits for the take again. The run still has its places at other limits.
+  for (const place of placesAround(run, op)) if (place.phase === "spent") place.phase = "lost";
 }
 
 /**

@@ -5,6 +5,7 @@
  * so only with an empty inbox. Why that loses nothing: docs/decisions/040-start-and-tell.md.
  */
 import type { ResultOut } from "../../protocol/answers.js";
+import { eventInbox } from "../../protocol/names.js";
 import { letterOf } from "../../protocol/run.js";
 import type { StartAndTellOptions } from "../client.js";
 import type { ProcessCalls } from "../client/processes.js";
@@ -53,7 +54,7 @@ export type AddOptions = Pick<StartAndTellOptions, "requestId" | "headers" | "ca
 export interface Windows<Event> extends ProcessDefinition<null, void> {
   /**
    * Stores an event for the window of `key`. It waits for no worker.
-   * @throws SlctError `too_many` if 10,000 events of this key wait for a worker
+   * @throws SlctError `too_many` if 10,000 events of this key wait for a worker; `too_large`
    */
   add(client: Pick<ProcessCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
 }
@@ -95,7 +96,6 @@ interface Size {
   readonly values: number;
 }
 
-const inbox = "event";
 const sizeMax = 10_000;
 const bytesDefault = 256 * 1024;
 const bytesMax = 1024 * 1024;
@@ -103,6 +103,8 @@ const bytesMax = 1024 * 1024;
 const valuesMax = 20_000;
 /** Levels of an event that the key's run stores. The service takes 64 in a request, and the carry of a loop needs the others. */
 const levelsMax = 54;
+/** JSON values of an event that the key's run stores. It needs the rest of a request for itself. */
+const eventValuesMax = 49_500;
 const encoder = new TextEncoder();
 
 const upTo = (max: number) =>
@@ -179,7 +181,7 @@ function windows<Event>(name: string, target: Target, limits: Rule): Windows<Eve
     ...definition,
     add: async (client, key, event, options) => {
       if (typeof key !== "string") throw new SlctError("bad_request", `${name}.add: the key must be a text`);
-      await client.startAndTell(definition, null, inbox, event, { ...options, id: key, ifEnded: "restart" });
+      await client.startAndTell(definition, null, eventInbox, event, { ...options, id: key, ifEnded: "restart" });
     },
   };
 }
@@ -194,7 +196,8 @@ async function collect(p: LoopContext, window: Window, code: Code): Promise<Wind
   const firstMs = sinceMs ?? first.atMs;
   const later = await nextEvent(p, rule, firstMs, first.atMs);
   if (later === undefined || code.rule.most !== null) end(p, rule, code, [first]);
-  else if (!isDeep(p, later)) return { rule: { ...rule, target: code.rule.target }, held: later, sinceMs: firstMs };
+  else if (!isUnstorable(p, later))
+    return { rule: { ...rule, target: code.rule.target }, held: later, sinceMs: firstMs };
   return open(p, code, later);
 }
 
@@ -231,13 +234,13 @@ function needsNewWindow(
   // A schema converts a whole list, or nothing of it.
   const isOtherForm = code.target.accepts !== undefined && last.isExternal !== event.isExternal;
   const isOtherKind = (rule.most === null) !== (code.rule.most === null);
-  return isOtherForm || isOtherKind || earlierTarget(rule, code) !== undefined || isDeep(p, event);
+  return isOtherForm || isOtherKind || earlierTarget(rule, code) !== undefined || isUnstorable(p, event);
 }
 
 /** The next window, with its first event if that has come. */
 function open(p: ProcessContext, code: Code, event: Arrival | undefined): Window {
   const { rule } = code;
-  if (event && !isDeep(p, event)) return { rule, held: event };
+  if (event && !isUnstorable(p, event)) return { rule, held: event };
   if (event) end(p, rule, code, [event]);
   return { rule };
 }
@@ -260,12 +263,13 @@ function earlierTarget({ target }: Rule, { rule }: Code): Target | undefined {
 }
 
 /** The key's run could not store such an event, so it gets a window that ends at once. */
-function isDeep(p: ProcessContext, { value }: Arrival): boolean {
+function isUnstorable(p: ProcessContext, { value }: Arrival): boolean {
   const exceeds = (one: unknown, levels: number): boolean =>
     typeof one === "object" &&
     one !== null &&
     (levels === 0 || Object.values(one).some((member) => exceeds(member, levels - 1)));
-  return !(p as OwnContext).instance.settings.isEncoded && exceeds(value, levelsMax);
+  if ((p as OwnContext).instance.settings.isEncoded) return false;
+  return exceeds(value, levelsMax) || sizeWith(value).values > eventValuesMax;
 }
 
 /** Undefined if the time of the window is over. */
@@ -280,7 +284,7 @@ async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, fir
 
 /** As `p.inbox`, and says whether the event came from outside. */
 function eventCase(p: ProcessContext): Case<unknown> {
-  const { body, label, read } = p.inbox(inbox);
+  const { body, label, read } = p.inbox(eventInbox);
   const isExternal = ({ Data }: ResultOut) => letterOf(Data).raw === "outside";
   return { body, label, read: (result) => Object.assign(read(result), { isExternal: isExternal(result) }) };
 }

@@ -188,8 +188,8 @@ export interface StepContext {
   /** Like {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
   retryAt(time: number | string | Date): void;
   /**
-   * Like {@link retryAfter}. It also lets no other run pass the limits of this run for that time, which is at most a
-   * day.
+   * Like {@link retryAfter}. It also lets no other run pass the limits of this run, and those of the takes around this
+   * step, for that time, which is at most a day.
    * @param limit the name of the only limit to hold
    */
   holdQueue(pause: Duration, limit?: string): void;

@@ -2,7 +2,7 @@
  * Limits of processes and activities that hold across all workers, as definitions declare them. The engine enforces them.
  */
 import type { Json } from "../../protocol/answers.js";
-import { fieldOf, keyText, mistakeIn, namedLimits, needOf } from "../../protocol/definitions.js";
+import { keyText, mistakeIn, namedLimits, needOf, partIn } from "../../protocol/definitions.js";
 import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.js";
 import type { RunNeed } from "../../protocol/requests.js";
 import {
@@ -91,7 +91,13 @@ export interface LimitsOf {
   readonly declared?: readonly Declared[];
 }
 
-type Options = Keyed<never, number | string>;
+/** A host adds the values that the fields have if an input lacks them. Its program applies such defaults only later. */
+export interface Defaults {
+  readonly keyDefault?: Json;
+  readonly weightDefault?: Json;
+}
+
+type Options = Keyed<never, number | string> & Defaults;
 
 /** Undefined without limits. @throws RangeError for what is no limit */
 export function limitsOf(owner: string, limits: Limits<never>, isTask = false): LimitsOf | undefined {
@@ -125,21 +131,23 @@ function conflictIn({ key, keyField, weight, weightField }: Options): string | u
 function definedLimit(Kind: LimitKind, options: Options): DefinedLimit {
   const { limit, key, keyField, name, weight, weightField, full, attempts } = options;
   const bound = parseBound(Kind, limit);
-  const partOf = (code: unknown, Field: unknown): InputPart | undefined =>
-    typeof code === "function" ? "code" : Field && typeof Field === "string" ? { Field } : undefined;
+  const partOf = (code: unknown, Field: unknown, Default: Json | undefined): InputPart | undefined => {
+    if (typeof code === "function") return "code";
+    return Field && typeof Field === "string" ? { Field, Default } : undefined;
+  };
   return {
     Kind,
     Name: name ?? (typeof key === "string" ? key : undefined),
     Value: bound && bound.count !== 0 ? boundText(bound) : String(limit),
-    Key: partOf(key, keyField),
-    Weight: partOf(weight, weightField),
+    Key: partOf(key, keyField, options.keyDefault),
+    Weight: partOf(weight, weightField, options.weightDefault),
     Full: full === "drop" || full === "replace" ? full : undefined,
     Attempts: attempts ? true : undefined,
   };
 }
 
 function shareOf({ Key, Weight }: DefinedLimit, { key, weight }: Options, input: Json): Share {
-  const read = (part: InputPart | undefined) => (typeof part === "object" ? fieldOf(input, part.Field) : 1);
+  const read = (part: InputPart | undefined) => (typeof part === "object" ? partIn(input, part) : 1);
   return {
     key: typeof key === "function" ? String(key(input as never)) : Key && keyText(read(Key)),
     weight: typeof weight === "function" ? weight(input as never) : read(Weight),

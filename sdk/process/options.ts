@@ -11,11 +11,15 @@ const version = required(kind("a number or a text", (value) => Number.isFinite(v
 const keep = oneOf("timeline", "result");
 const schema = kind("a Standard Schema", (value) => "~standard" in Object(value));
 
+/** Only a host gives it: `Defaults` in limits.ts. */
+const fieldDefault = kind("a text or a number", (value) => typeof value !== "object");
+
 /** limits.ts throws for a number or a rate that is out of range. */
 function limitOf(limit: Kind): Kind {
   const members = {
     ...{ key: either(callable, text), limit: required(limit), name: text, keyField: text, weightField: text },
     ...{ weight: callable, full: oneOf("wait", "drop", "replace"), attempts: flag },
+    ...{ keyDefault: fieldDefault, weightDefault: fieldDefault },
   };
   const one = either(limit, kind("`{ key, limit }`", isRecord));
   return { ...one, fits: (value) => [value].flat().every(one.fits), members };

@@ -4,6 +4,7 @@
  * because that object may be deleted or lost by then.
  */
 import type { Json } from "../../protocol/answers.js";
+import { FieldReader } from "../../protocol/field-reader.js";
 import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../protocol/large-values.js";
 import { fromBase64, sha256, toBase64 } from "./bytes.js";
 import { codecNamed, type Codecs } from "./codec.js";
@@ -93,6 +94,14 @@ export class ValueStore {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new SlctError("bad_answer", `the large value ${key} cannot be read: ${why}`, { cause, details });
     }
+  }
+
+  /** Reads a value without parsing all of it. @returns one that has these fields, or undefined if it is no plain JSON */
+  async fields(reference: Reference, names: readonly string[], { options = {} }: Transfer): Promise<Json | undefined> {
+    if (reference.binary ?? reference.codec) return undefined;
+    const reader = new FieldReader(names);
+    reader.add(await this.#routes.download(reference, options));
+    return reader.end();
   }
 
   #remember(recent: RecentValues | undefined, name: string, reference: Promise<Reference>): Promise<Reference> {

@@ -252,7 +252,7 @@ class Activation {
     const hold = (ms: number, limit: string | undefined) => {
       if (hasTakes(this.#state, this.#holder) === false)
         return this.#runtime.warn("a step can hold a queue only in cluster version 3. Upgrade all nodes");
-      this.#notices.hold(this.#runner.run.data, ms, limit);
+      this.#notices.hold(this.#runner.run, step.op, ms, limit);
       this.#holder.wake();
     };
     const common = {

@@ -3,14 +3,16 @@
  */
 import { admit, wakeOf, type Admitted, type Arrival } from "../../protocol/admission.js";
 import type { Json, StateOut } from "../../protocol/answers.js";
+import { fieldsIn, needsOf, withStopped } from "../../protocol/definitions.js";
 import { has } from "../../protocol/frozen/features.js";
 import { factsOf, readData, workflowOf } from "../../protocol/format.js";
+import { isReference } from "../../protocol/large-values.js";
 import { withTimeoutOfDefinition } from "../../protocol/rewind/data.js";
 import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
 import type { Demand } from "../process/limits.js";
 import { bugOf } from "../process/thrown.js";
-import { hostReadBytesMax, read, write } from "../values/coding.js";
+import { write, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
@@ -41,7 +43,7 @@ export async function admission(
     stored.defaults !== undefined ||
     factsOf(stored).isUnpinned ||
     isMovedUnstarted(stored, runtime);
-  const isDue = mayDiffer && wakeOf(state, stored) !== undefined;
+  const isDue = wakeOf(state, stored) !== undefined && ((await runtime.declarations.isOverruled()) || mayDiffer);
   const defined = isDue ? await definedFor(stored, holder, runtime) : { data: stored, needs: [] };
   const isSupported = hasTakes(state, holder);
   const decision = admit({ state, ...defined, options: isSupported ? defined.options : undefined });
@@ -66,8 +68,15 @@ async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime):
   const found = runtime.registry.find(readData(accepted));
   const { process } = found;
   const definition = process.task ? process.activityNamed?.(taskOf(accepted)?.activity ?? "") : process;
-  const data = process.isHosted && process.limits ? await withInput(found.data, holder, runtime) : found.data;
-  const needs = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
+  const task = process.task ? taskOf(accepted) : undefined;
+  const name = task ? { Activity: task.activity } : { Version: process.version };
+  const overruling = await runtime.declarations.overruling(holder.client, { Type: process.name, ...name });
+  const Limits = process.limits?.declared?.map(({ defined }) => defined) ?? [];
+  const fields = process.isHosted ? [...fieldsIn({ Limits }), ...(overruling ? fieldsIn(overruling) : [])] : [];
+  const data = await withFields(found.data, fields, runtime.codingFor(holder));
+  const own = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
+  const input = task ? task.input : data.input;
+  const needs = overruling ? (needsOf(overruling, input, own) ?? withStopped(own, overruling, input)) : own;
   // The timeout of the earlier version stays until the put-back replaces it.
   const timed = isMovedUnstarted(stored, runtime) && { defaults: withTimeoutOfDefinition(accepted, true).defaults };
   return { data: { ...accepted, ...timed }, needs, options: definition && optionsOf(definition) };
@@ -84,9 +93,10 @@ function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
 }
 
 /** A host keeps the reference of a large input, but limits read its fields. */
-async function withInput(data: Found["data"], holder: Holder, runtime: Runtime): Promise<Found["data"]> {
-  const coding = { ...runtime.codingFor(holder), readBytesMax: hostReadBytesMax };
-  return { ...data, ...((await read(coding, { input: data.input })) as Pick<StoredData, "input">) };
+async function withFields(data: Found["data"], fields: readonly string[], coding: Coding): Promise<Found["data"]> {
+  const { input } = data;
+  if (fields.length === 0 || !isReference(input)) return data;
+  return { ...data, input: (await coding.store?.fields(input, fields, coding)) ?? input };
 }
 
 /** @throws SlctError `bug` if the function for a key or a weight throws */

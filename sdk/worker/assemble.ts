@@ -37,7 +37,7 @@ export function assemble(
   const { worker, hasOwnName } = identify(runtime);
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
   const send = serviceOf(client, settings.leaseMs, { worker, serves });
-  const declaring = startDeclaring(runtime, client);
+  const declaring = startDeclaring(runtime, client, worker);
   const service: Service = (call, given) => {
     declaring.heard();
     return send(call, given);

@@ -1,12 +1,13 @@
 /**
  * Tells the cluster the timeouts, priorities and limits of this program's workflows and activities.
  */
-import { hasOptions, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
+import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
 import type { NamedLimit } from "../../protocol/definitions.js";
 import { has } from "../../protocol/frozen/features.js";
-import { boundText, ruleId } from "../../protocol/frozen/limits.js";
+import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
+import { readDefinitions } from "../../runs/definitions.js";
 import type { Client } from "../client.js";
-import { accessOf } from "../client/access.js";
+import { accessOf, serviceOf } from "../client/access.js";
 import type { Clock } from "../client/clock.js";
 import { declareDefinitions } from "../client/limits.js";
 import type { CallOptions } from "../client/request.js";
@@ -18,6 +19,12 @@ import { optionsOf } from "../values/start.js";
 import type { Runnable } from "./registry.js";
 
 type Warn = (message: string) => void;
+type Named = Pick<DefinitionOut, "Type" | "Version" | "Activity">;
+type DeclareOptions = CallOptions & { readonly worker?: string | undefined };
+
+function isFor(definition: DefinitionOut, name: Named): boolean {
+  return definition.Type === name.Type && isNamed(definition, name);
+}
 
 export class Declarations {
   readonly #all: readonly DefinitionOut[];
@@ -26,6 +33,9 @@ export class Declarations {
   /** The workflows and activities that have limits. */
   readonly limited: readonly string[];
   readonly hasOptions: boolean;
+  /** The stored definitions that its runs must follow instead of the code: they have stops, or the limits of newer workers. */
+  #overruling: readonly DefinitionOut[] = [];
+  #underWay: Promise<unknown> | undefined;
 
   constructor(
     processes: readonly Runnable[],
@@ -44,12 +54,48 @@ export class Declarations {
   }
 
   /** @returns false if the cluster version is too low */
-  async declare(client: Client, options: CallOptions): Promise<boolean> {
+  declare(client: Client, options: DeclareOptions): Promise<boolean> {
+    const declared = this.#declare(client, options);
+    this.#underWay ??= declared.catch(() => undefined);
+    return declared;
+  }
+
+  /** Whether newer workers have other limits, so that its own ones are not stored yet. */
+  get isOld(): boolean {
+    return this.#overruling.some((stored) => this.#differs(stored));
+  }
+
+  /** Whether a stored definition overrules the code of any run. That is known after the first declaration. */
+  async isOverruled(): Promise<boolean> {
+    await this.#underWay;
+    return this.#overruling.length > 0;
+  }
+
+  /** The stored definition that overrules this one. It is read again each time, because a stop can end at any moment. */
+  async overruling(client: Client | undefined, name: Named): Promise<DefinitionOut | undefined> {
+    const known = this.#overruling.find((one) => isFor(one, name));
+    const access = client && accessOf(client);
+    if (known === undefined || access === undefined) return known;
+    const list = await ownRequest(this.#interceptors, () => readDefinitions(serviceOf(access, {}), name.Type));
+    const stored = list.find((one) => isFor(one, name) && (one.Stops !== undefined || this.#differs(known)));
+    this.#overruling = [...this.#overruling.filter((one) => !isFor(one, name)), ...(stored ? [stored] : [])];
+    return stored;
+  }
+
+  #differs(stored: DefinitionOut): boolean {
+    const own = this.#all.findLast((one) => isFor(stored, one));
+    return own !== undefined && JSON.stringify(own.Limits) !== JSON.stringify(stored.Limits);
+  }
+
+  async #declare(client: Client, options: DeclareOptions): Promise<boolean> {
     const access = accessOf(client);
     if (access === undefined) throw new TypeError("the client must be one that createClient has made");
     try {
       const stored = await ownRequest(this.#interceptors, () => declareDefinitions(access, this.#all, options));
       for (const own of highestOf(this.#all)) this.#warnOfHigher(own, stored ?? []);
+      const ofCode = (stored ?? []).filter((one) => this.#all.some((own) => isFor(one, own)));
+      this.#overruling = ofCode.filter((one) => one.Stops !== undefined || this.#differs(one));
+      for (const one of this.#overruling) this.#warnOfOverruling(one);
       return stored !== undefined;
     } catch (error) {
       if (!isSlctError(error, "forbidden", "too_many")) throw error;
@@ -59,6 +105,20 @@ export class Declarations {
           `the limits of ${this.limited.join(", ")} are not declared, so nobody can change them: ${error.message}`,
         );
       return true;
+    }
+  }
+
+  #warnOfOverruling(stored: DefinitionOut): void {
+    const owner = ownerOf(stored);
+    if (this.#differs(stored))
+      this.#warn(`newer workers have declared other limits for ${owner}. Those count until these workers are gone`);
+    for (const { Limit, Field, Keys } of stored.Stops ?? []) {
+      const name = readRuleId(Limit)?.name;
+      this.#warn(
+        Keys && Field === undefined
+          ? `an operator has stopped keys of the limit ${name}, but this code of ${owner} cannot compute them, so their runs start`
+          : `an operator has stopped the limit ${name}, so runs of ${owner} wait although this code lacks it. Run: slct limit ls`,
+      );
     }
   }
 
@@ -121,7 +181,7 @@ export function waitsForUpgrade(names: readonly string[]): string {
   );
 }
 
-/** The pause after a declaration that has failed. */
+/** The pause after a declaration that has failed, or that must wait for the end of newer workers. */
 const pauseMs = 5000;
 /** A new cluster needs a moment to reach its version. A worker with limits asks again after these pauses, and then warns. */
 const risingMs = [100, 400, 1500];
@@ -138,6 +198,7 @@ export interface Declaring {
 export function startDeclaring(
   { declarations, clock, warn }: { readonly declarations: Declarations; readonly clock: Clock; readonly warn: Warn },
   client: Client,
+  worker: string | undefined,
 ): Declaring {
   const controller = new AbortController();
   const { signal } = controller;
@@ -148,7 +209,11 @@ export function startDeclaring(
   let awaitsVersion = false;
   const repeatAfter = (ms: number) => void (signal.aborted || (cancel = clock.after(ms, attempt)));
   const declare = async () => {
-    if (await declarations.declare(client, { signal, onRetry: begin })) return begin();
+    if (await declarations.declare(client, { signal, onRetry: begin, worker })) {
+      // If the newer workers go, this is a rollback.
+      if (declarations.isOld) repeatAfter(pauseMs);
+      return begin();
+    }
     const ms = pauses.shift();
     if (ms !== undefined) return repeatAfter(ms);
     if (hasLimits) warn(waitsForUpgrade(declarations.limited));

@@ -3,14 +3,15 @@
  */
 import type { Admitted } from "../../protocol/admission.js";
 import type { RestBody } from "../../protocol/requests.js";
-import type { RunningData } from "../../protocol/run.js";
-import type { LimitNotices } from "../interpreter/for-worker.js";
+import { placesAround, type LimitNotices, type Run } from "../interpreter/for-worker.js";
 import { durationMs } from "../values/duration.js";
 import { demandsOf } from "./admission.js";
 import type { Runtime } from "./runtime.js";
 
-/** The longest time for which a step can hold a queue. Nothing ends a hold early. */
+/** The longest time for which a step can hold a queue. */
 const holdMsMax = 24 * 3_600_000;
+/** Rests of one commit. */
+const restsMax = 16;
 
 export class Notices {
   readonly #runtime: Runtime;
@@ -34,14 +35,19 @@ export class Notices {
     this.#hasBegun = true;
   }
 
-  /** @param name of a limit. Default: all limits of the run */
-  hold(data: RunningData, ms: number, name: string | undefined): void {
-    const found = this.#runtime.registry.find(data);
-    const demands = demandsOf(found, this.#runtime).filter(({ limit }) => limit.name === (name ?? limit.name));
-    if (demands.length === 0)
+  /** @param name of a limit. Default: all limits of the run, and those of the takes around the step `op` */
+  hold(run: Run, op: string, ms: number, name: string | undefined): void {
+    const { data } = run;
+    const demands = demandsOf(this.#runtime.registry.find(data), this.#runtime);
+    const taken = placesAround(run, op).flatMap(({ take }) => take.Needs ?? []);
+    const needs = [
+      ...demands.flatMap(({ limit, need }) => (limit.name === (name ?? limit.name) ? need : [])),
+      ...taken.filter(({ Limit }) => Limit === (name ?? Limit)),
+    ];
+    if (needs.length === 0)
       this.#runtime.warn(`${data.process} has no limit${name ? ` ${name}` : ""}, so a step cannot hold its queue`);
-    for (const { Limit, Key } of ms > 0 ? demands.map(({ need }) => need) : []) {
-      const before = this.#rests.find((rest) => rest.Limit === Limit);
+    for (const { Limit, Key } of ms > 0 ? needs : []) {
+      const before = this.#rests.find((rest) => rest.Limit === Limit && rest.Key === Key);
       const For = `${Math.max(Math.min(Math.ceil(ms), holdMsMax), durationMs(before?.For ?? 0))}ms`;
       this.#rests = [...this.#rests.filter((rest) => rest !== before), { Limit, Key, For }];
     }
@@ -54,7 +60,7 @@ export class Notices {
     return {
       ...(this.#spend.length > 0 && !isEarly && { Spend: this.#spend }),
       ...(this.#free.length > 0 && { Free: this.#free }),
-      ...(this.#rests.length > 0 && { Rest: this.#rests }),
+      ...(this.#rests.length > 0 && { Rest: this.#rests.slice(0, restsMax) }),
     };
   }
 

@@ -81,10 +81,12 @@ export function serve(options: ServeOptions): Handler {
   const runtime = new Runtime(options, options.name);
   const verify = unsigned ? undefined : verifier(secrets);
 
-  let isDeclared = client === undefined || !runtime.declarations.hasOptions;
+  let isDeclared = client === undefined;
   /** Within a call, because nothing outlives that on edge platforms. The next call repeats it if it fails. */
   const declare = async (client: Client) => {
-    isDeclared = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).catch(() => false);
+    const isStored = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).catch(() => false);
+    // Code without options only asks whether an operator has stopped a limit that it has had before.
+    isDeclared = isStored || !runtime.declarations.hasOptions;
   };
 
   return async (request) => {

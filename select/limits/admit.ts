@@ -12,10 +12,10 @@ import { resolveTake } from "../select.js";
 import { arm } from "../timer.js";
 import type { Steps, Txn } from "../txn.js";
 import type { Need, StateId } from "../types.js";
-import { firstRow, lastRow, listKey, nextQueue, type Row } from "./lists.js";
+import { firstRow, lastRow, listKey, listLimit, nextQueue, type Row } from "./lists.js";
 import { memberOf, removeMember } from "./members.js";
 import { dropEnded, patienceMs, yieldOffer } from "./offer.js";
-import { release } from "./place.js";
+import { release, spendLater } from "./place.js";
 import { boundOf, changePool, isExceeded, isStopped, openPool, opensAt, sealPool, type PoolDraft } from "./pool.js";
 import { arrive, currentNeed, pass, sendToWorker, stepBack, takerOf, withdrawTicket } from "./ticket.js";
 import { contestAt, nextInTurn, offerBehind, ticketOf } from "./turns.js";
@@ -29,14 +29,18 @@ const keysMax = 100;
 
 /** Those who wait are served before each new take, so a state that frees a place and takes again does not overtake them. */
 export function* admit(txn: Txn): Steps<void> {
-  const { releases, rests, changed, woken, arrivals, withdrawn, due } = txn.limits;
+  const { releases, rests, changed, woken, arrivals, withdrawn, due, lateSpends } = txn.limits;
   for (const rest of rests) applyRest(txn, rest);
   for (const one of releases) {
     release(txn, one);
     if (txn.endsStep()) yield;
   }
   for (const pool of woken) changePool(txn, pool);
-  for (const { limit, after } of changed) reconsider(txn, limit, after);
+  for (const { limit, after } of changed) {
+    listLimit(txn, limit);
+    reconsider(txn, limit, after);
+  }
+  for (const one of lateSpends) spendLater(txn, one);
   const next = arrivals.sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0)).values();
   for (let moves = 0; ;) {
     if (txn.endsStep()) yield;

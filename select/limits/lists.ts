@@ -4,6 +4,8 @@
  * The engine cannot scan records, so it keeps the keys in memory too. That index cannot be undone: change a list only when the
  * entry can no longer be refused.
  */
+import { isOfLimit } from "../../protocol/frozen/limits.js";
+import { peekState } from "../draft.js";
 import { keys, pad } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { StateId } from "../types.js";
@@ -107,6 +109,16 @@ export function nextQueue(txn: Txn, limit: StateId, after: PoolId | undefined): 
   const [all, ofLimit] = [keys.row("queue\0"), keys.row(`queue\0${limit}\0`)];
   const key = txn.rows.after(after === undefined ? ofLimit : `${listKey("queue", after)}~`);
   return key?.startsWith(ofLimit) ? key.slice(all.length, key.lastIndexOf("\0")) : undefined;
+}
+
+/** The beginning of the keys of the rows that name the limits for takes. From cluster version 4 on. */
+export const limitsKey = keys.row("limits\0");
+
+/** Adds or removes the row of this state, depending on whether it is such a limit. */
+export function listLimit(txn: Txn, id: StateId): void {
+  if (!txn.has("listedLimits") || isOfLimit(id)) return;
+  if (peekState(txn, id)?.limit === undefined) removeRow(txn, limitsKey + id);
+  else if (txn.get(limitsKey + id) === undefined) addRow(txn, limitsKey + id, id);
 }
 
 export function addRow(txn: Txn, key: string, state: StateId): void {

@@ -5,13 +5,17 @@
 import type { Draft } from "../draft.js";
 import { keys } from "../keys.js";
 import type { Txn } from "../txn.js";
-import type { Select } from "../types.js";
+import type { Select, Take } from "../types.js";
 
 /** Workers name the places of such a take with this prefix. */
 const placePrefix = "take.";
 
+export function isInCode({ as, notBeforeMs }: Take): boolean {
+  return as?.startsWith(placePrefix) === true && notBeforeMs === undefined;
+}
+
 function waitsInCode({ cases, result }: Select): boolean {
-  return !result && cases.some((one) => one.op === "take" && one.as?.startsWith(placePrefix) && !one.notBeforeMs);
+  return !result && cases.some((one) => one.op === "take" && isInCode(one));
 }
 
 export function reviewPause(txn: Txn, draft: Draft): void {

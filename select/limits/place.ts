@@ -6,13 +6,13 @@
 import { endsNow, openState, peekState, touch, type Draft } from "../draft.js";
 import { refuse, type Refusal } from "../outcome.js";
 import type { Extras } from "../command.js";
-import { disarm } from "../timer.js";
+import { arm, disarm, wholeMs } from "../timer.js";
 import type { Txn } from "../txn.js";
 import type { Place, SelectSpec, StateId } from "../types.js";
 import { addMember, memberOf, removeMember } from "./members.js";
 import { addStart, changePool, isExceeded, isRate, openPool } from "./pool.js";
 import { poolId, shareOf } from "./types.js";
-import type { Fate, Release } from "./work.js";
+import type { Fate, LateSpend, Release } from "./work.js";
 
 /** A state with so many places can begin no further take. They are part of its record. */
 export const placesMax = 1024;
@@ -33,11 +33,21 @@ export function checkTake(txn: Txn, { now }: Draft, { id, cases }: SelectSpec): 
 }
 
 /** What a put-back says about the places of its state. A name in both lists is spent at rates, and freed at other limits. */
-export function releaseNamed(txn: Txn, draft: Draft, { free = [], spend = [] }: Extras): void {
+export function releaseNamed(txn: Txn, draft: Draft, { free = [], spend = [], spendAfterMs }: Extras): void {
   if (draft.now.places === undefined) return;
   const [freed, spent] = [new Set(free), new Set(spend)];
-  if (spent.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (spent.has(as) ? "spend" : undefined) });
+  if (spendAfterMs !== undefined) txn.limits.lateSpends.push({ draft, names: spent, afterMs: spendAfterMs });
+  else if (spent.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (spent.has(as) ? "spend" : undefined) });
   if (freed.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (freed.has(as) ? "free" : undefined) });
+}
+
+export function spendLater(txn: Txn, { draft: { id, now }, names, afterMs }: LateSpend): void {
+  now.places &&= now.places.map((place) => {
+    const { as, deadlineKey } = place;
+    if (!names.has(as) || !isRate(openPool(txn, poolId(place)))) return place;
+    if (deadlineKey !== undefined) disarm(txn, deadlineKey);
+    return { ...place, deadlineKey: arm(txn, wholeMs(txn.nowMs + afterMs), { kind: "spend", holder: id, as }) };
+  });
 }
 
 /** A `spend` deadline is due. */

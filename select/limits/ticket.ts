@@ -12,9 +12,10 @@ import { resolveTake } from "../select.js";
 import { arm, disarm, wholeMs } from "../timer.js";
 import type { Txn } from "../txn.js";
 import type { Need, Place, Select, Take } from "../types.js";
-import { addRow, laneKey, listKey, positionOf, removeRow } from "./lists.js";
+import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.js";
 import { addMember, removeMember } from "./members.js";
 import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.js";
+import { isInCode } from "./pause.js";
 import { addPlace, release, releaseOf } from "./place.js";
 import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
 import { overdueFor, waitsForOtherTypes } from "./turns.js";
@@ -67,6 +68,9 @@ function withTurn(txn: Txn, { draft, select }: Taker, ticket: Ticket): Ticket {
   const { now, before } = draft;
   const take = takeIn(select);
   const hasLane = ticket.needs.some((need) => isShared(poolId(need))) && ({ hasLane: true } as const);
+  // A further attempt takes only the rates again. It goes first, because takes with claims there may wait for its other places.
+  if (isInCode(take) && now.places?.some(({ as }) => as === take.as))
+    return { ...ticket, ...hasLane, priority: Number.MAX_SAFE_INTEGER };
   if (!isOffered(txn, take)) return { ...ticket, ...hasLane };
   if ((take.notBeforeMs ?? 0) > now.createdAtMs && now.arrival === undefined && now.places === undefined) {
     now.arrival = txn.nextSeq();
@@ -103,6 +107,8 @@ function announce(txn: Txn, need: Need): void {
   const pool = changePool(txn, poolId(need));
   pool.fallback = need.fallback ?? pool.fallback;
   pool.isWeighed ||= need.weight !== undefined;
+  // A limit from an earlier cluster version has no row yet.
+  listLimit(txn, need.limit);
 }
 
 /** Limits with keys come first. So the backlog of a key waits at its own limit, and does not fill the common queue. */

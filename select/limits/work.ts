@@ -21,8 +21,16 @@ export interface Release {
   readonly how: (place: Place) => Fate;
 }
 
+/** The places at rates with these names are spent after a time. */
+export interface LateSpend {
+  readonly draft: Draft;
+  readonly names: ReadonlySet<string>;
+  readonly afterMs: number;
+}
+
 export class LimitWork {
   readonly releases: Release[] = [];
+  readonly lateSpends: LateSpend[] = [];
   readonly rests: Rest[] = [];
   /** Limits with a new value. The keys up to `after` have been looked at. */
   readonly changed: { readonly limit: StateId; readonly after?: PoolId }[] = [];

@@ -13,7 +13,7 @@ from .._encode import encode, encode_with_forms
 from .._errors import Failure, SlctError
 from .._request import Duration, check_type, given, milliseconds
 from .branches import Wire
-from .inputs import decode_repeatably, sent_as
+from .inputs import decode_repeatably, default_at, sent_as
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -83,7 +83,9 @@ class Workflow(Generic[In, Out]):
         return {"Name": self.name, "Version": self.version, **self._options, **limits}
 
     def _with_json_fields(self, limit: Wire) -> Wire:
-        return limit | {part: sent_as(limit[part], self._accepts) for part in ("Key", "Weight") if part in limit}
+        paths = {part: sent_as(limit[part], self._accepts) for part in ("Key", "Weight") if part in limit}
+        defaults = {f"{part}Default": default_at(path, self._accepts) for part, path in paths.items()}
+        return limit | paths | given(**defaults)
 
     def arguments(self, input: Any) -> tuple[Any, ...]:
         if self._input is None or (input is None and self._input.default is not self._input.empty):

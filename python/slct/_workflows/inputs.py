@@ -44,3 +44,20 @@ def sent_as(path: str, hint: Any) -> str:
             key = field.key if name == field.name else name
             return key + dot + (rest and sent_as(rest, field.hint))
     raise TypeError(f"A limit names the field {name}, but {kind.__name__} has {[one.name for one in fields(hint)]}")
+
+
+def default_at(path: str, hint: Any) -> Any:
+    """The JSON of the constant that a field has if an input lacks it, or None. `path` is a result of `sent_as`."""
+    name, _, rest = path.partition(".")
+    kind = form_of(hint).kind
+    named = [one for one in fields(hint) if name == one.key or (name,) in one.places] if is_record(kind) else []
+    if not named:
+        return None
+    field = named[0]
+    if rest:
+        return default_at(rest, field.hint)
+    declared = getattr(kind, "model_fields", None) or getattr(kind, "__dataclass_fields__", {})
+    default = getattr(declared.get(field.name), "default", None)
+    # A dataclass can have pydantic's `Field(0)` as its default.
+    value = _json_of(getattr(default, "default", default))
+    return value if isinstance(value, str | int | float) else None

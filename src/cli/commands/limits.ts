@@ -1,5 +1,5 @@
 /**
- * `slct limit`: lists the limits that workers have declared, and changes them while runs wait.
+ * `slct limit`: lists the limits of definitions and of takes, and changes them while runs wait.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
 import type { LimitKind } from "../../../protocol/frozen/limits.js";
@@ -18,7 +18,7 @@ export function addLimits(program: Command): void {
   const changing = <Usage extends string>(usage: Usage, text: string) =>
     limit
       .command(usage)
-      .description(`${text}. The name is that of a workflow or a shared limit, or queue:activity`)
+      .description(`${text}. The name is that of a workflow, a shared limit or a limit for takes, or queue:activity`)
       .option("--key <key>", "only for this key, such as one tenant", key)
       .addOption(
         new Option("--keyed", "if there is a limit for each key and one for all keys, choose the first").conflicts(
@@ -27,7 +27,7 @@ export function addLimits(program: Command): void {
       );
   limit
     .command("ls")
-    .description("list the limits that workers have declared, with their values")
+    .description("list the limits of workflows, activities and takes, with their values")
     .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, { watch }) => show(shell, watch, () => readLimits(shell))));
   changing("set <name> [value]", "change a limit at once, even for runs that wait")
@@ -41,11 +41,12 @@ export function addLimits(program: Command): void {
   changing("reset <name>", "give a limit the value of its definition again")
     .option("--concurrency", "reset only the concurrency")
     .option("--rate", "reset only the rate")
+    .option("--hold", "end only the hold that a step has set, for example after a 429")
     .action(
-      act(async (shell, name, { concurrency, rate, ...choice }) => {
+      act(async (shell, name, { concurrency, rate, hold, ...choice }) => {
         const given = limitKinds.filter((kind) => ({ concurrency, rate })[kind]);
-        const kinds = given.length > 0 ? given : await kindsOf(shell, name, choice);
-        await change(shell, name, { ...forKinds(kinds, null), ...choice });
+        const kinds = given.length > 0 || hold ? given : await kindsOf(shell, name, choice, true);
+        await change(shell, name, { ...forKinds(kinds, null), ...(hold && { hold: null }), ...choice });
       }),
     );
 }
@@ -66,10 +67,21 @@ async function bareValue(shell: Shell, name: string, value: string | undefined, 
   return forKinds([value.includes("/") ? "rate" : "concurrency"], value);
 }
 
-/** Without a match it gives one kind, so that the change is refused with its reason. */
-async function kindsOf({ client, signal }: Shell, name: string, { key, keyed }: Choice): Promise<LimitKind[]> {
-  const named = (await client.listLimits({ signal })).filter(({ Name }) => Name === name);
-  const meant = named.filter(({ Keyed, Declared }) => Declared !== "none" && (Keyed || !(keyed || key)));
+/**
+ * Without a match it gives one kind, so that the change is refused with its reason.
+ * @param isReset a limit that the code no longer has counts too, if an operator has stopped it
+ */
+async function kindsOf(
+  { client, signal }: Shell,
+  name: string,
+  { key, keyed }: Choice,
+  isReset = false,
+): Promise<LimitKind[]> {
+  const named = (await client.listLimits({ signal, takes: true })).filter(({ Name }) => Name === name);
+  const meant = named.filter(
+    ({ Keyed, Value, Declared }) =>
+      (Declared !== "none" || (isReset && Value !== "none")) && (Keyed || !(keyed || key)),
+  );
   return meant.length > 0 ? meant.map(({ Kind }) => Kind) : [named[0]?.Kind ?? "concurrency"];
 }
 
@@ -78,7 +90,7 @@ async function change(shell: Shell, name: string, values: LimitValues): Promise<
 }
 
 async function readLimits(shell: Shell): Promise<string> {
-  const limits = await shell.client.listLimits({ signal: shell.signal });
+  const limits = await shell.client.listLimits({ signal: shell.signal, takes: true });
   const text = limitsText(
     shell,
     limits.toSorted((a, b) => a.Name.localeCompare(b.Name, "en")),
@@ -96,7 +108,11 @@ function limitsText({ out }: Shell, limits: readonly LimitOut[]): string {
 const columns: Columns<LimitOut & { readonly Key?: string }> = {
   NAME: ({ Name }) => Name,
   KIND: ({ Kind }) => Kind,
-  FOR: ({ Keyed, Key }) => (Key !== undefined ? `key ${Key}` : Keyed ? "each key" : "all"),
+  FOR: ({ Keyed, Key, OfTakes }) => {
+    if (Key !== undefined) return `key ${Key}`;
+    if (OfTakes) return "takes";
+    return Keyed ? "each key" : "all";
+  },
   VALUE: ({ Value }) => Value,
-  DECLARED: ({ Declared }) => Declared,
+  DECLARED: ({ Declared, OfTakes }) => (OfTakes ? "" : Declared),
 };

@@ -71,6 +71,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /channel/:chan/values": ["/channel/NAME/values", readers],
   "GET /findings": ["/findings?prefix=NAME", readers],
   "GET /waits": ["/waits?prefix=NAME", readers],
+  "GET /limits": ["/limits?prefix=NAME", readers],
   "GET /timers": ["/timers?prefix=NAME", readers],
   "GET /workers": ["/workers?prefix=NAME", readers],
   "GET /queues": ["/queues?prefix=NAME", readers],

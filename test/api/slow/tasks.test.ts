@@ -5,7 +5,7 @@ import { activity, encrypted, implement, process, type ActivityOptions, type Fai
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { ask, change } from "../run-fixture.js";
 
-useTestCluster({ namespace: "shop" });
+useTestCluster({ namespace: "shop", largeValues: true });
 
 const scanWith = (options: ActivityOptions<unknown, unknown> = {}) =>
   activity<unknown, unknown>("ocr", "scan", options);
@@ -309,9 +309,41 @@ describe("limits", () => {
     for (const Attempt of [2, 3]) {
       await cluster.advance("59m");
       expect(await poll()).toEqual([]);
-      await cluster.advance("1m");
+      await cluster.advance("61s");
       expect(await take()).toMatchObject({ Attempt });
     }
+  });
+
+  test.for([
+    ["a worker that reports nothing, a second after the poll", false, undefined, 11_000],
+    ["its first heartbeat", false, 200, 10_200],
+    ["the heartbeat of a worker that reports the beginning", true, 5000, 15_000],
+  ] as const)("a rate counts the task of %s", async ([, reports, beginMs, nextMs]) => {
+    await define({ Kind: "rate", Value: "1/10s" });
+    for (const id of ["1", "2"]) await start(id);
+    const headers = reports ? { "slct-begun": "true" } : {};
+    const [task] = (await change("GET /queue/shop:ocr/poll?serves=scan", undefined, { headers })).body as unknown as [
+      TaskOut,
+    ];
+    expect(task.AwaitsBegin).toBe(true);
+    await report(task, "heartbeat", { Begun: false });
+    await cluster.advance(beginMs ?? 0);
+    if (beginMs !== undefined) await report(task, "heartbeat");
+    await cluster.advance(nextMs - (beginMs ?? 0) - 10);
+    expect(await poll()).toEqual([]);
+    await cluster.advance(20);
+    expect((await take()).ID).toBe("shop:ocr/2");
+  });
+
+  test("the node reads the key of a large input", async () => {
+    await define({ Kind: "concurrency", Value: 1, Key: { Field: "tenant" } });
+    for (const id of ["a1", "a2", "b1"])
+      await cluster.client.start(scanWith(), { scan: "x".repeat(300_000), tenant: id[0] }, { id });
+    const { body } = await change("GET /queue/shop:ocr/poll?serves=scan&max=5", undefined, {
+      headers: { "slct-values": "true" },
+    });
+    const [first, second] = [body as unknown as TaskOut[], await poll()];
+    expect([first.map(({ ID }) => ID), second]).toEqual([["shop:ocr/a1", "shop:ocr/b1"], []]);
   });
 
   test("a task at a full limit is dropped", async () => {

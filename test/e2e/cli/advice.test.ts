@@ -205,6 +205,10 @@ describe.concurrent("a run that waits for something else", () => {
     expect(await values()).toEqual(["none", "none"]);
     await printed(limit("reset mail:send"));
     expect(await printed(limit("ls"))).toMatch(/\nmail:send concurrency all 2 2\nmail:send rate all 3\/s 3\/s\n$/);
+    await post.putLimit("db", 5);
+    await printed(limit("set db 0"));
+    await printed(limit("reset mail:send --hold"));
+    expect(await printed(limit("ls"))).toMatch(/\ndb concurrency takes 0 ?\n/);
   });
 
   test("a circle of objects: cancel ends it", async () => {

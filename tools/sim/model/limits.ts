@@ -2,7 +2,7 @@
  * What must be true of the records of limits: the sums of each pool, and its lists, follow from tickets and places.
  */
 import { keys } from "../../../select/keys.js";
-import { agePosition, listKey, positionOf } from "../../../select/limits/lists.js";
+import { agePosition, limitsKey, listKey, positionOf } from "../../../select/limits/lists.js";
 import { memberOf } from "../../../select/limits/members.js";
 import { rowsOf } from "../../../select/limits/offer.js";
 import { queueRows } from "../../../select/limits/ticket.js";
@@ -76,6 +76,9 @@ export function checkLimits(records: LimitRecords, report: Report): void {
         expected.addMember(pool, member);
     }
   }
+  // A limit from an earlier cluster version gets its row with its next take.
+  for (const { id, limit } of records.states.values())
+    if (limit && records.rows.has(limitsKey + id)) expected.rows.set(limitsKey + id, id);
   const textOf = (rows: ReadonlyMap<string, string>) => JSON.stringify([...rows].sort());
   if (textOf(expected.rows) !== textOf(records.rows)) report("the lists of limits differ from tickets and places");
   for (const key of expected.sums.keys()) if (!records.pools.has(key)) report(`${key}: the pool is missing`);

@@ -14,6 +14,7 @@ import {
   type Need,
   type Place,
   type ProcessContext,
+  type StepContext,
 } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../testkit/testing.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
@@ -49,6 +50,42 @@ const selectsOf = async (id: string) =>
   );
 
 describe("a workflow", () => {
+  /** Each run takes the slot and the rate for a step that fails twice. @returns the seconds of all attempts */
+  async function attempts(count: number, onFailure: (step: StepContext) => void = () => undefined) {
+    const seconds: number[] = [];
+    const beganMs = cluster.time.now();
+    await run(async (p) => {
+      const place = await p.take("db", { limit: "api", key: "a" });
+      const work = (step: StepContext) => {
+        seconds.push(Math.round((cluster.time.now() - beganMs) / 1000));
+        if (step.attempt > 2) return;
+        onFailure(step);
+        throw new Error("busy");
+      };
+      await p.step("work", work, { retry: { first: "1s", max: "1s" } });
+      p.free(place);
+    }, count);
+    return seconds;
+  }
+
+  test("counts each attempt for a rate, although another run waits for its slot with a claim on that rate", async () => {
+    await cluster.client.putLimit("api", "1/m");
+    const seconds = await attempts(2);
+    await resultOf("job/2");
+    expect(seconds).toEqual([0, 60, 120, 180, 240, 300]);
+  });
+
+  test("holds the limits of its take, until an operator ends the hold", async () => {
+    const { client } = cluster;
+    await client.putLimit("api", "100/s");
+    await attempts(1, (step) => step.holdQueue("1h", "api"));
+    const other = () =>
+      cluster.complete(client.select({ go: take({ limit: "api", key: "a" }), late: after("1m") }, { wait: "5m" }));
+    expect((await other()).tag).toBe("late");
+    await client.setLimit("api", { hold: null });
+    expect((await other()).tag).toBe("go");
+  });
+
   test("waits for a slot and tokens, or for a timeout", async () => {
     await run(async (p) => {
       const got = await p.select({ go: p.take("db", tokens), late: p.after("90s") });
@@ -388,6 +425,22 @@ describe("a client", () => {
     await cluster.advance("2m");
     await cluster.client.free(place);
     await occupy();
+  });
+
+  test("lists and sets the limits of takes beside those of definitions", async () => {
+    const { client } = cluster;
+    await client.setLimit("db", { concurrency: 3 });
+    await client.setLimit("tokens", { rate: "5/s", key: "shop" });
+    await client.setLimit("tokens", { rate: "none" });
+    expect(await client.listLimits()).toEqual([]);
+    expect(await client.listLimits({ takes: true })).toMatchObject([
+      { Name: "db", Kind: "concurrency", Value: "3", OfTakes: true },
+      { Name: "tokens", Kind: "rate", Value: "none", Keys: [{ Key: "shop", Value: "5/s" }] },
+    ]);
+    for (const values of [{ rate: "1/s" }, { concurrency: null }, { concurrency: 1.5 }])
+      expect((await failureOf(client.setLimit("db", values))).code).toBe("bad_request");
+    await client.deleteState("db", { force: true });
+    expect(await client.listLimits({ takes: true })).toHaveLength(1);
   });
 
   test("changes a limit, and no other state", async () => {

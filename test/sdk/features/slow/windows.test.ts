@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Client, ProcessRef } from "../../../../sdk/client.js";
 import { accepts, activity, batch, debounce, implement, process, type Windows } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../testkit/testing.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
@@ -125,6 +125,17 @@ test("an event that comes while the end of the key's run is on its way opens a w
   };
   await windows.add(cluster.client, "k", 1);
   expect((await cluster.complete(windowsOf(cluster.client))).map(({ input }) => input)).toEqual([1, 2]);
+});
+
+test("an event that almost fills a request is refused, or gets a window of its own, and its key continues", async () => {
+  const { client } = cluster;
+  const windows = debounce("w", echo, { quiet: "1s" });
+  quietWorker({ processes: [windows, echo] });
+  expect((await failureOf(windows.add(client, "k", "x".repeat(4 * 2 ** 20 - 1000)))).code).toBe("too_large");
+  await windows.add(client, "k", Array<number>(49_950).fill(0));
+  await windows.add(client, "k", "small");
+  expect(await windowsOf(client)).toMatchObject([{ input: "small" }]);
+  expect((await client.listRuns({ status: "failed" })).Runs).toMatchObject([{ Type: "w" }]);
 });
 
 test("a backlog fills its batches, no window is too large to store, and an idle key costs nothing", async () => {

@@ -77,12 +77,12 @@ describe("in cluster version 3", () => {
     expect(statuses).toEqual(["cancelled", "waiting", "failed"]);
   });
 
-  test("a run that no worker can run blocks no other", async () => {
+  test("a run that no worker can run blocks others for a minute, and further ones do not", async () => {
     const [unknown, known] = [report({ version: 9, concurrency: 1 }), report({ concurrency: 1 })];
     quietWorker({ processes: [known] });
-    await cluster.client.start(unknown, { tenant: "a" });
+    for (const tenant of "abc") await cluster.client.start(unknown, { tenant });
     const { id } = await cluster.client.start(known, { tenant: "a" });
-    await cluster.advance("1s");
+    await cluster.advance("95s");
     expect(await cluster.client.getState(id)).toMatchObject({ Status: "waiting", Places: [{ As: "start" }] });
   });
 
@@ -129,6 +129,58 @@ describe("in cluster version 3", () => {
     await cluster.client.setLimit("report", { concurrency: 9, key: "a" });
     for (const next of [report({}), keyed(3)]) await declare(next);
     expect(await cluster.client.listLimits()).toMatchObject([{ Value: "0", Declared: "3", Keys: [{ Value: "9" }] }]);
+  });
+
+  const keyed = { keyField: "tenant", limit: 5 };
+  test.for<[Partial<ProcessOptions<Job>>, Partial<ProcessOptions<Job>>, { key?: string }, string[]]>([
+    [{ concurrency: 5 }, { concurrency: keyed }, {}, []],
+    [{ concurrency: keyed }, { version: 2, concurrency: 5 }, {}, []],
+    [{ concurrency: 5 }, { concurrency: Infinity }, {}, []],
+    [{ concurrency: { name: "report", limit: 5 } }, { version: 2 }, {}, []],
+    [{ concurrency: keyed }, {}, { key: "a" }, ["b"]],
+  ])("a stop holds after a deployment from %j to %j, until it is reset: %j", async ([before, after, choice, free]) => {
+    const begun: string[] = [];
+    const next = process<Job>("report", { version: 1, ...after }, (p, { tenant }) =>
+      p.step("begin", () => void begun.push(tenant)),
+    );
+    await declare(report(before));
+    await cluster.client.setLimit("report", { concurrency: 0, ...choice });
+    await cluster.client.start(next, { tenant: "a" });
+    quietWorker({ processes: [next] });
+    await cluster.advance("1s");
+    await change(`PUT ${run("report/b")}`, { Input: { tenant: "b" } });
+    await cluster.advance("1m");
+    expect(begun).toEqual(free);
+    await cluster.client.setLimit("report", { concurrency: null, ...choice });
+    await cluster.advance("1s");
+    await cluster.client.start(next, { tenant: "c" });
+    await cluster.advance("1s");
+    expect(begun.toSorted()).toEqual(["a", "b", "c"]);
+    expect((await cluster.client.listDefinitions()).flatMap(({ Stops = [] }) => Stops)).toEqual([]);
+  });
+
+  test.for([{}, { concurrency: 9 }])("the old limits %j count again only after the newer workers", async (limits) => {
+    const [old, newer] = [report(limits), report({ concurrency: 1 })];
+    const value = async () => (await cluster.client.listLimits())[0]?.Value;
+    await declare(old);
+    const deployed = quietWorker({ processes: [newer], name: "newer" });
+    await cluster.advance("3s");
+    quietWorker({ processes: [old], name: "old" });
+    for (const id of ["1", "2", "3"]) await cluster.client.start(old, { tenant: "a" }, { id });
+    await cluster.advance("1m");
+    expect([await value(), await limitOf("report/3")]).toMatchObject(["1", { Waiting: 2 }]);
+    await cluster.complete(deployed.stop());
+    await cluster.advance("15s");
+    expect([await value(), await limitOf("report/3")]).toEqual([String(limits.concurrency ?? "none"), undefined]);
+  });
+
+  test("with replace, a run counts from its startAt", async () => {
+    const defined = report({ concurrency: { limit: 1, full: "replace" } });
+    quietWorker({ processes: [defined] });
+    await cluster.client.start(defined, { tenant: "a" }, { id: "late", startAt: cluster.time.now() + 60_000 });
+    await cluster.client.start(defined, { tenant: "a" }, { id: "now" });
+    await cluster.advance("2m");
+    expect([await statusOf("report/now"), await statusOf("report/late")]).toEqual(["cancelled", "waiting"]);
   });
 
   test("a type keeps its last 16 versions beyond the retention time, and a workflow without options has none", async () => {
