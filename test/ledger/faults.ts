@@ -19,7 +19,7 @@ const approval = (): Statement => ({ kind: "approval", time: "5m" });
 const map = (items: number, ...body: Block): Statement => ({ kind: "map", items, body });
 const main = (...body: Block): Program => ({ main: { body } });
 
-const start: Action = { do: "start", thenWait: "10s" };
+const start = { do: "start", thenWait: "10s" } satisfies Action;
 const tell: Action = { do: "tell", thenWait: "1s" };
 const owing = () => main(charge({ undo: { fails: "declines" } }), declined());
 
@@ -31,6 +31,29 @@ export const faults: Readonly<Record<string, Fault>> = {
       child: { body: [charge({ once: true }), sleep("1m"), declined(0), sleep("10m")] },
     },
     story: [start],
+  },
+  "a rolling deployment changes the order at a limit": {
+    broke: "limit-order",
+    program: { main: { body: [charge(), sleep("5s")], concurrency: 1 }, secondWorker: "today" },
+    story: [
+      { do: "deploy", keepsOldWorkers: true },
+      { do: "start", count: 5, thenWait: "4m" },
+    ],
+  },
+  "a full worker passes over the highest priority": {
+    broke: "priority-ignored",
+    program: { main: { body: [charge(), sleep("5s")], concurrency: 1 }, slots: 1 },
+    story: [0, 1, 2, 3].map((priority) => ({ do: "start", priority })),
+  },
+  "a run that is started during an outage keeps its place from a higher priority": {
+    broke: "priority-ignored",
+    program: { main: { body: [charge()], concurrency: 1 } },
+    story: [{ do: "outage", actions: 2, thenWait: "40s" }, start, { ...start, priority: 1 }],
+  },
+  "a deployment without the limit gets around a stop": {
+    broke: "stop-ignored",
+    program: { main: { body: [charge()], concurrency: 1 }, changedLimit: "none" },
+    story: [{ do: "toggle stop" }, { do: "deploy", thenWait: "10s" }, start],
   },
   "a retry sends an object a message that it has handled": {
     broke: "message-twice",

@@ -52,7 +52,10 @@ export function workflowsOf(build: Build): sdk.Workflow<Input, Output>[] {
 }
 
 function workflowOf({ sdk, program }: Build, name: WorkflowName, definition: Definition, code: Code) {
-  const { body, concurrency, rate, isKeyed, timeout } = definition;
+  const { body, rate, timeout } = definition;
+  const change = name === "main" && code.version > 1 ? program.changedLimit : undefined;
+  const concurrency = change === "none" ? undefined : definition.concurrency;
+  const isKeyed = change === "other key" ? !definition.isKeyed : definition.isKeyed;
   const key = isKeyed ? { key: (input: Input) => input.tenant } : {};
   const options = {
     version: code.version,

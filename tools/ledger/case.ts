@@ -25,6 +25,10 @@ export interface Program {
   readonly activityLimit?: number | undefined;
   /** Runs of version 1 move to version 2. Otherwise a worker of version 2 has both. */
   readonly migrates?: boolean | undefined;
+  /** Version 2 of `main` has no concurrency, or one that gains or loses its key. */
+  readonly changedLimit?: "none" | "other key" | undefined;
+  /** So many runs fit into a worker. Default: all. */
+  readonly slots?: number | undefined;
   readonly hasCodec?: boolean | undefined;
   readonly alwaysReplays?: boolean | undefined;
   /** The release of a second worker. The first one is always today's. */
@@ -155,7 +159,9 @@ export type Overlap = "skip" | "queue" | "cancel" | "allow";
 
 export type Deed =
   | Repair
-  | { readonly do: "start"; readonly count?: number | undefined }
+  | { readonly do: "start"; readonly count?: number | undefined; readonly priority?: number | undefined }
+  /** An operator sets the concurrency of `main` to 0, or resets it. */
+  | { readonly do: "toggle stop" }
   /** A schedule starts `main` three times, with two minutes in between. */
   | { readonly do: "schedule"; readonly overlap: Overlap }
   | { readonly do: "tell"; readonly run?: number | undefined; readonly count?: number | undefined }

@@ -17,12 +17,12 @@ const orders = [
 const minuteMs = 60_000;
 const scheduledMinutes = [2, 4, 6];
 
-export async function start(stage: Stage, count: number): Promise<void> {
+export async function start(stage: Stage, count: number, priority?: number): Promise<void> {
   const { client, cluster, history } = stage;
   const started = history.all("started").length;
   for (const { key, tenant } of orders.slice(started, started + count)) {
-    history.add({ is: "started", id: `main/${key}` });
-    await client.start(stage.main, { origin: key, tenant }, { id: key });
+    history.add({ is: "started", id: `main/${key}`, priority: priority ?? 0 });
+    await client.start(stage.main, { origin: key, tenant }, { id: key, priority });
     await cluster.advance(10);
   }
 }

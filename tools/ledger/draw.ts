@@ -5,6 +5,7 @@ import { streamSeed } from "../random.js";
 import { uses, type Action, type Case, type Deed, type Program, type Repair } from "./case.js";
 import { Dice } from "./dice.js";
 import { drawProgram } from "./draw-program.js";
+import { drawQueue } from "./draw-queue.js";
 import { themes, type Scene, type Theme } from "./themes.js";
 
 /** Each story continues with up to two of these. */
@@ -33,12 +34,20 @@ const laterScenes: readonly Scene[] = [
   ["start"],
 ];
 
+/** One of so many seeds is about a queue at a limit. */
+const queueEvery = 12;
+
 export function drawCase(seed: number): Case {
   const dice = new Dice(streamSeed(seed, "ledger"));
+  const drawn = seed % queueEvery === 0 ? drawQueue(dice) : drawByTheme(dice);
+  // The round trip drops the fields that are undefined.
+  return JSON.parse(JSON.stringify({ seed, ...drawn })) as Case;
+}
+
+function drawByTheme(dice: Dice): Omit<Case, "seed"> {
   const theme = dice.pick(themes);
   const program = drawProgram(dice, theme);
-  // The round trip drops the fields that are undefined.
-  return JSON.parse(JSON.stringify({ seed, program, story: drawStory(dice, theme, program) })) as Case;
+  return { program, story: drawStory(dice, theme, program) };
 }
 
 function drawStory(dice: Dice, theme: Theme, program: Program): Action[] {
@@ -93,6 +102,7 @@ function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined
     case "retention":
       return { do: kind, days: dice.pick([4, 9, 9, 9]) };
     case "approve":
+    case "toggle stop":
     case "restart desk":
     case "await refund":
     case "toggle bank":

@@ -93,7 +93,8 @@ export type Happening =
   | { readonly is: "answer"; readonly call: number }
   | (Pick<Order, "kind" | "path" | "run"> & { readonly is: "charged"; readonly receipt: string })
   | (Pick<Order, "path" | "run"> & { readonly is: "refunded"; readonly receipt: string; readonly key: string })
-  | { readonly is: "started"; readonly id: string }
+  | { readonly is: "started"; readonly id: string; readonly priority: number }
+  | { readonly is: "stop"; readonly isStopped: boolean }
   | { readonly is: "scheduled"; readonly overlap: Overlap; readonly ids: readonly string[] }
   | { readonly is: "told"; readonly run: Run; readonly value: string }
   | { readonly is: "asked"; readonly run: Run; readonly value: string; readonly answer: string | Error }

@@ -9,9 +9,18 @@ import { dryRunRules } from "./rules/dry-runs.js";
 import { endRules } from "./rules/ends.js";
 import { inputRules } from "./rules/inputs.js";
 import { limitRules } from "./rules/limits.js";
+import { queueRules } from "./rules/queues.js";
 import { refundRules } from "./rules/refunds.js";
 
-const rules = { ...chargeRules, ...refundRules, ...inputRules, ...dryRunRules, ...limitRules, ...endRules };
+const rules = {
+  ...chargeRules,
+  ...refundRules,
+  ...inputRules,
+  ...dryRunRules,
+  ...limitRules,
+  ...queueRules,
+  ...endRules,
+};
 
 export type RuleName = keyof typeof rules;
 export const ruleNames = Object.keys(rules) as readonly RuleName[];

@@ -199,3 +199,15 @@ async function callOf({ client }: Stage, run: Run, runs: readonly Run[], path: s
   const { Records } = await client.getTimeline(run.ID, { items: true });
   return Records.find(({ Child }) => Child === task.ID)?.Op;
 }
+
+export function isStopped({ history }: Stage): boolean {
+  return history.all("stop").at(-1)?.isStopped === true;
+}
+
+/** A stop is refused if the deployed code has no limit. Runs can begin before the call that ends one has returned. */
+export async function setStop(stage: Stage, isStopped: boolean): Promise<void> {
+  const { client, history } = stage;
+  if (!isStopped) history.add({ is: "stop", isStopped });
+  const { error } = await stage.outcomeOf(client.setLimit("main", { concurrency: isStopped ? 0 : null }));
+  if (isStopped && error === undefined) history.add({ is: "stop", isStopped });
+}

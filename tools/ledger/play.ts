@@ -5,7 +5,7 @@ import { uses, type Action, type Case } from "./case.js";
 import { approve, ask, schedule, start, startDesk, tell } from "./customers.js";
 import type { Releases } from "./fleet.js";
 import { isOpen, isSameRun, owes, type History, type Run } from "./history.js";
-import { recover, repair } from "./operator.js";
+import { isStopped, recover, repair, setStop } from "./operator.js";
 import { Stage } from "./stage.js";
 import { takenLimit } from "./statements.js";
 
@@ -52,7 +52,9 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
   const { cluster, bank, fleet } = stage;
   switch (action.do) {
     case "start":
-      return start(stage, action.count ?? 1);
+      return start(stage, action.count ?? 1, action.priority);
+    case "toggle stop":
+      return setStop(stage, !isStopped(stage));
     case "schedule":
       return schedule(stage, action.overlap);
     case "tell":
@@ -91,6 +93,7 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
 /** All is fixed, the operator repairs the broken runs, and time passes until nothing more happens. */
 async function recoverAll(stage: Stage): Promise<readonly Run[]> {
   let runs = await stage.wait(2);
+  if (isStopped(stage)) await setStop(stage, false);
   stage.bank.setBroken(false);
   stage.fleet.mend();
   stage.history.add({ is: "all fixed" });

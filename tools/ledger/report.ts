@@ -65,7 +65,9 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "wait":
       return [`${event.path} gets ${event.value ?? "its timer"}`];
     case "started":
-      return [`${event.id} is started`];
+      return [`${event.id} is started${event.priority === 0 ? "" : ` with priority ${event.priority}`}`];
+    case "stop":
+      return [event.isStopped ? "main is stopped" : "the stop of main ends"];
     case "scheduled":
       return [`a schedule with the overlap ${event.overlap} is set`];
     case "told":

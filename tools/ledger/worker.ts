@@ -74,7 +74,8 @@ export class LedgerWorker {
       newSeed: () => random.bytes(16).toString("hex"),
     });
     const cache = played.program.alwaysReplays ? { cached: 0 } : {};
-    const options = { ...definitions, ...codec, ...cache, client, clock, name, logger: silence };
+    const slots = played.program.slots === undefined ? {} : { concurrency: played.program.slots };
+    const options = { ...definitions, ...codec, ...cache, ...slots, client, clock, name, logger: silence };
     const worker = this.#sdk.worker({ ...options, guard: "off" });
     worker.stopped.catch((error: unknown) => this.isDead || history.add({ is: "escaped", error }));
     const running = () => this.#activeRuns(worker.running);

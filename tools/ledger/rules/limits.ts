@@ -36,7 +36,10 @@ function* limitExceeded(facts: Facts): Iterable<string> {
 }
 
 function* inWorkflow(facts: Facts, name: WorkflowName, calls: readonly Call[]): Iterable<Presence> {
-  for (const call of calls) {
+  // A changed limit counts from 0.
+  const change =
+    name === "main" && facts.program.changedLimit && facts.all("hired").find(({ worker }) => worker.version > 1);
+  for (const call of change ? before(calls, change) : calls) {
     const isOwnStep = (call.kind === "charge" || call.kind === "mail") && call.run.startsWith(`${name}/`);
     const holder = `${call.run} at ${runOf(call.path)}`;
     if (isOwnStep) yield { ...call, holder, key: keyOf(facts, name, call.run, call) };

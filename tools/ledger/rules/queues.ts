@@ -1,0 +1,61 @@
+/**
+ * Runs pass a limit in their order, and none begins while an operator has stopped its workflow.
+ */
+import { between, type Facts, type Rule } from "../facts.js";
+import type { EventOf, Moment } from "../history.js";
+
+export const queueRules = {
+  "limit-order": limitOrder,
+  "priority-ignored": priorityIgnored,
+  "stop-ignored": stopIgnored,
+} satisfies Record<string, Rule>;
+
+interface Queued extends EventOf<"started"> {
+  readonly begin: EventOf<"begin">;
+}
+
+/** The runs that customers have started, with their first beginning. A verb can give a run another turn, or another life. */
+function begunRuns(facts: Facts): Queued[] {
+  return facts.all("started").flatMap((started) => {
+    const begin = facts.all("begin").find(({ run }) => run === started.id);
+    return begin && facts.verbsAt(begin.path, started, begin).length === 0 ? { ...started, begin } : [];
+  });
+}
+
+/** Each pair of runs at one limit of 1, in which `first` began while `second` waited. A changed limit has another queue. */
+function* rivals(facts: Facts): Iterable<readonly [first: Queued, second: Queued]> {
+  const { main, changedLimit } = facts.program;
+  if (main.concurrency !== 1) return;
+  const change = changedLimit && facts.all("hired").find(({ worker }) => worker.version > 1);
+  const runs = begunRuns(facts);
+  for (const first of runs.filter(({ begin }) => begin.index < (change?.index ?? Infinity)))
+    for (const second of runs) {
+      const isRival = !main.isKeyed || first.begin.tenant === second.begin.tenant;
+      if (isRival && second.atMs < first.begin.atMs && first.begin.index < second.begin.index) yield [first, second];
+    }
+}
+
+function* limitOrder(facts: Facts): Iterable<string> {
+  for (const [first, second] of rivals(facts))
+    if (first.priority === second.priority && second.index < first.index)
+      yield `${first.id} has passed a limit of 1 before ${second.id}, which was started earlier`;
+}
+
+/** A worker that has died may have had the other run already. Nobody can know whether it had begun that. */
+function* priorityIgnored(facts: Facts): Iterable<string> {
+  for (const [first, second] of rivals(facts)) {
+    const wasLost = between(facts.all("died"), first, second).length > 0;
+    if (first.priority < second.priority && !wasLost)
+      yield `${first.id} has passed a limit of 1 before ${second.id}, which waited with a higher priority`;
+  }
+}
+
+/** Only a worker can know that its code has lost a stopped limit, so this is not asked of one of 0.4.0. */
+function* stopIgnored(facts: Facts): Iterable<string> {
+  const isStoppedAt = ({ atMs, index }: Moment) => {
+    const last = facts.all("stop").findLast((stop) => stop.index < index);
+    return last?.isStopped === true && last.atMs < atMs;
+  };
+  for (const { id, begin } of begunRuns(facts))
+    if (begin.worker.release === "today" && isStoppedAt(begin)) yield `${id} has begun while its workflow was stopped`;
+}
