@@ -213,7 +213,7 @@ class Lease:
                     return error.message
 
     async def _until_begin_is_due(self, timeout: float) -> bool:
-        """Waits for `timeout`. Returns True earlier, and only once, if a rate must learn that the function has begun."""
+        """Waits for `timeout`. Returns True earlier, and once, if a rate must learn that the function has begun."""
         if self._is_begin_told:
             await asyncio.sleep(timeout)
             return False
