@@ -73,7 +73,7 @@ export class FieldReader {
 
   #copy(byte: number): void {
     const level = this.#levels.at(-1);
-    if (byte === colon && level) this.#beginValue(level, String(this.#parse(level.nameAt) as string));
+    if (byte === colon && level) this.#beginValue(level, this.#parse(level.nameAt) as string);
     this.#keep(byte);
     if (byte === quote) this.#inString = "yes";
     else if (byte === comma && level) this.#beginMember(level);

@@ -5,6 +5,7 @@
  * enforce it up to cluster version 2.
  * The names that the engine uses are in frozen/limits.ts. The design: docs/decisions/039-admission.md.
  */
+import type { BoundOut, LimitTraitOut } from "./answers.js";
 import { parseDuration } from "./duration.js";
 import { keyPart, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
 
@@ -118,6 +119,16 @@ export function isGate(data: unknown): data is Gate {
 }
 
 // --------------------------------------------------------------------------------------------------------------- answers
+
+/** The `Limit` of a state. */
+export function traitOut(limit: Bound & Pick<Rule, "keys">): LimitTraitOut {
+  const keys = limit.keys?.map(([key, bound]) => [key, boundOut(bound)] as const);
+  return { ...boundOut(limit), ...(keys && { Keys: Object.fromEntries(keys) }) };
+}
+
+export function boundOut({ count, periodMs }: Bound): BoundOut {
+  return { Count: count, ...(periodMs !== undefined && { Period: periodMs / 1000 }) };
+}
 
 /** A limit that workers have declared. Values are written as `5`, `100/15m` or `none`. */
 export interface LimitOut {

@@ -11,7 +11,7 @@ import type { HandOut } from "../../select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
 import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
 import type { Chunk } from "./json-writer.js";
-import { limitOut } from "../../select/inspect/takes.js";
+import { traitOut } from "../../protocol/limits.js";
 import { needOut, placeOut } from "./limits.js";
 import { splitLabel } from "./traits.js";
 
@@ -81,7 +81,7 @@ function stateTail(state: State): string {
   return (
     `,"CreatedAt":${state.createdAtMs},"UpdatedAt":${state.updatedAtMs}` +
     (state.life === undefined ? "" : `,"Life":${state.life}`) +
-    (state.limit ? `,"Limit":${JSON.stringify(limitOut(state.limit))}` : "") +
+    (state.limit ? `,"Limit":${JSON.stringify(traitOut(state.limit))}` : "") +
     (state.places ? `,"Places":${JSON.stringify(state.places.map(placeOut))}` : "") +
     (state.paused ? `,"PausedReason":${JSON.stringify(state.paused.reason)}` : "") +
     (state.lastError === undefined ? "" : `,"LastError":${JSON.stringify(state.lastError)}`) +

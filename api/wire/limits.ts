@@ -3,10 +3,9 @@
  */
 import type { NeedOut, PlaceOut } from "../../protocol/answers.js";
 import { SlctError } from "../../protocol/errors.js";
-import { countMax, keysMax } from "../../protocol/limits.js";
+import { boundOut, countMax, keysMax } from "../../protocol/limits.js";
 import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/requests.js";
 import type { Rest } from "../../select/command.js";
-import { boundOut } from "../../select/inspect/takes.js";
 import type { Bound, Limit, Need, Place, Raw } from "../../select/types.js";
 import type { Rules } from "../rules.js";
 import { checkBody } from "./checks.js";

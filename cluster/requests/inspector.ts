@@ -7,9 +7,10 @@ import type { Command } from "../../select/command.js";
 import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import type { TakeLimitsOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { traitOut } from "../../protocol/limits.js";
 import { placesMax } from "../../protocol/waiting.js";
 import { existing } from "../../select/inspect/partners.js";
-import { claimRows, limitOut, rowsAhead } from "../../select/inspect/takes.js";
+import { claimRows, rowsAhead } from "../../select/inspect/takes.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups } from "../../select/inspect/findings.js";
 import type { Pulse } from "../../protocol/pulse.js";
@@ -167,7 +168,7 @@ export class Inspector {
     const last = await scan(this.#store, limitsKey, { ...question, prefix: question.name }, (value) => {
       const ID = value as string;
       const { limit } = reader.state(ID) ?? {};
-      if (limit) Limits.push({ ID, Limit: limitOut(limit) });
+      if (limit) Limits.push({ ID, Limit: traitOut(limit) });
       return { id: ID, full: Limits.length >= question.limit };
     });
     return { Limits, Cursor: last ?? null };

@@ -3,7 +3,14 @@
  */
 import type { DefinitionOut } from "../../protocol/definitions.js";
 import type { LimitOut } from "../../protocol/limits.js";
-import { declareAll, endStops, listDefinitions, predicted, removeDefinition } from "../../runs/definitions.js";
+import {
+  declareAll,
+  endStops,
+  listDefinitions,
+  predicted,
+  readDefinitions,
+  removeDefinition,
+} from "../../runs/definitions.js";
 import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";
 import type { Service } from "../../runs/service.js";
 import { listTakeLimits, setTakeLimit } from "../../runs/take-limits.js";
@@ -40,8 +47,8 @@ export function limitCalls(access: Access) {
       } = {},
     ): Promise<LimitOut[]> {
       const service = serviceOf(access, options);
-      const ofTakes = options.takes ? await listTakeLimits(service) : [];
-      return [...(await listRules(service)).map(limitOut), ...ofTakes];
+      const declared = (await listRules(service)).map(limitOut);
+      return options.takes ? [...declared, ...(await listTakeLimits(service))] : declared;
     },
 
     /**
@@ -98,6 +105,11 @@ export function declareDefinitions(
   const has: Service["has"] = async (feature) =>
     (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
   return declareAll({ ...service, has }, definitions, worker);
+}
+
+/** A worker calls it while a stored definition overrules its code. */
+export function definitionsOfType(access: Access, type: string) {
+  return readDefinitions(serviceOf(access, {}), type);
 }
 
 /** A new run with what its definition says, as far as this client or the cluster knows that. */

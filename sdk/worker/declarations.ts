@@ -5,11 +5,10 @@ import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } 
 import type { NamedLimit } from "../../protocol/definitions.js";
 import { has } from "../../protocol/frozen/features.js";
 import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
-import { readDefinitions } from "../../runs/definitions.js";
 import type { Client } from "../client.js";
-import { accessOf, serviceOf } from "../client/access.js";
+import { accessOf } from "../client/access.js";
 import type { Clock } from "../client/clock.js";
-import { declareDefinitions } from "../client/limits.js";
+import { declareDefinitions, definitionsOfType } from "../client/limits.js";
 import type { CallOptions } from "../client/request.js";
 import type { Implementation } from "../library/activity.js";
 import type { AnyProcess } from "../process/definition.js";
@@ -76,7 +75,7 @@ export class Declarations {
     const known = this.#overruling.find((one) => isFor(one, name));
     const access = client && accessOf(client);
     if (known === undefined || access === undefined) return known;
-    const list = await ownRequest(this.#interceptors, () => readDefinitions(serviceOf(access, {}), name.Type));
+    const list = await ownRequest(this.#interceptors, () => definitionsOfType(access, name.Type));
     const stored = list.find((one) => isFor(one, name) && (one.Stops !== undefined || this.#differs(known)));
     this.#overruling = [...this.#overruling.filter((one) => !isFor(one, name)), ...(stored ? [stored] : [])];
     return stored;

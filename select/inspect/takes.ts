@@ -1,7 +1,6 @@
 /**
  * What a take waits for: the limit in whose queue it stands, its place there, and the holders of that limit.
  */
-import type { BoundOut, LimitTraitOut } from "../../protocol/answers.js";
 import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
 import { keys } from "../keys.js";
 import { listKey, positionOf } from "../limits/lists.js";
@@ -9,18 +8,9 @@ import { holdersMax } from "../limits/place.js";
 import { boundOf } from "../limits/pool.js";
 import { currentNeed } from "../limits/ticket.js";
 import { poolId, type Pool, type Ticket } from "../limits/types.js";
-import type { Bound, Limit, Select, State } from "../types.js";
+import type { Select, State } from "../types.js";
 import { existing } from "./partners.js";
 import type { Reader } from "./reader.js";
-
-export function limitOut(limit: Limit): LimitTraitOut {
-  const keys = limit.keys?.map(([key, bound]) => [key, boundOut(bound)] as const);
-  return { ...boundOut(limit), ...(keys && { Keys: Object.fromEntries(keys) }) };
-}
-
-export function boundOut({ count, periodMs }: Bound): BoundOut {
-  return { Count: count, ...(periodMs !== undefined && { Period: periodMs / 1000 }) };
-}
 
 export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut {
   const wait = { Select: select.id, Case: at, Op: "take", Partners: [] } as const;

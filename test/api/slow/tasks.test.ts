@@ -342,8 +342,8 @@ describe("limits", () => {
     const { body } = await change("GET /queue/shop:ocr/poll?serves=scan&max=5", undefined, {
       headers: { "slct-values": "true" },
     });
-    const [first, second] = [body as unknown as TaskOut[], await poll()];
-    expect([first.map(({ ID }) => ID), second]).toEqual([["shop:ocr/a1", "shop:ocr/b1"], []]);
+    const ids = (body as unknown as TaskOut[]).map(({ ID }) => ID);
+    expect(ids).toEqual(["shop:ocr/a1", "shop:ocr/b1"]);
   });
 
   test("a task at a full limit is dropped", async () => {

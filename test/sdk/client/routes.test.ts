@@ -132,7 +132,8 @@ test.each(Object.entries(calls))("%s is asked for", async (route, call) => {
   let asked = "";
   const fetch: Fetch = (input, { method }) => {
     asked = `${method} ${new URL(input).pathname}`;
-    return Promise.resolve(Response.json([], { headers: { "slct-index": "1", "slct-cluster-version": "2" } }));
+    const body = asked === "GET /state" ? { States: [], Cursor: null } : [];
+    return Promise.resolve(Response.json(body, { headers: { "slct-index": "1", "slct-cluster-version": "2" } }));
   };
   // Only what is asked counts here: some cannot read this answer.
   await call(createClient({ endpoints: "http://nowhere", fetch, retry: { timeoutMs: 0 } })).catch(() => undefined);
