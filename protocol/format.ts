@@ -94,8 +94,8 @@ export function isDoneData(data: unknown): data is DoneData {
  * The name of the workflow of a run. With `minRelease: "0.5"` it is stored in a list, so a worker of 0.4.0 finds no such workflow and
  * leaves the run to others. A new layout would do that too, but clients of 0.4.0 could then no longer ask or cancel the run.
  */
-export function workflowOf({ process }: Pick<StoredData, "process">): string {
-  return typeof process === "string" ? process : process[0];
+export function workflowOf(stored: Pick<StoredData, "process">): string {
+  return typeof stored.process === "string" ? stored.process : stored.process[0];
 }
 
 /**

@@ -15,7 +15,7 @@ import { letterOf, type FailedIteration, type JournalEntry, type Received } from
 /** The value that the run has received or sent with this entry. */
 export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
   const wait = readAs(entry, "wait");
-  if (!wait?.isOk || wait.refusal) return undefined;
+  if (!wait?.isOk || wait.refusal || entry.returned) return undefined;
   const operation = parseLabel(entry.is);
   const fired = operation?.kind === "select" ? operation.cases[wait.case] : undefined;
   if (fired?.Op !== caseOps.recv && fired?.Op !== caseOps.send) return undefined;

@@ -405,3 +405,105 @@ def test_only_the_hint_of_the_workflow_reads_the_fields_without_init(slct_cluste
     slct_cluster.worker([priced])
     run = slct_cluster.client.start(priced)
     assert (run.result().price, run.result(Line).price) == (30, 0)
+
+
+@slct.step(retry=slct.Retry(first=3600, max=3600))
+async def slow() -> None:
+    if slct.current_step().attempt == 1:
+        raise ConnectionError("busy")
+
+
+def test_the_clock_moves_with_steps_and_a_replay_of_a_loop_keeps_it(slct_cluster):
+    @slct.workflow(version=1)
+    async def monthly() -> float:
+        async def month(count: int) -> int | slct.Done[float]:
+            began = slct.now()
+            await (slct.inbox("go") if count == 2 else slow())
+            return slct.Done((began - START) / timedelta(hours=1)) if count == 2 else count + 1
+
+        return await slct.loop(month, 0)
+
+    worker = slct_cluster.worker([monthly])
+    run = slct_cluster.client.start(monthly)
+    slct_cluster.advance(timedelta(hours=5))
+    worker.kill()
+    slct_cluster.worker([monthly])
+    run.tell("go", None)
+    assert 1 < run.result() <= 2.5
+
+
+def test_tasks_that_lose_a_wait_return_their_signals(slct_cluster):
+    @slct.workflow(version=1)
+    async def collect() -> list[int]:
+        seen = []
+        while len(seen) < 6:
+            waits = [asyncio.ensure_future(slct.inbox(name, int)) for name in ("even", "odd")]
+            done, pending = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+            for task in pending:
+                task.cancel()
+            await asyncio.gather(*pending, return_exceptions=True)
+            seen += [task.result() for task in done]
+        return sorted(seen)
+
+    run = slct_cluster.client.start(collect)
+    for number in range(6):
+        run.tell(("even", "odd")[number % 2], number)
+    slct_cluster.worker([collect])
+    assert run.result() == list(range(6))
+
+
+def test_a_signal_returns_if_its_task_ends_before_its_step(slct_cluster):
+    booked = []
+
+    @slct.step
+    async def book(coupon: str) -> None:
+        booked.append(coupon)
+
+    async def booking() -> None:
+        while True:
+            await book(await slct.inbox("coupon", str))
+
+    async def cycle(count: int) -> int | slct.Done[None]:
+        task = asyncio.create_task(booking())
+        await asyncio.sleep(600)
+        return slct.Done() if count == 1 and not task.done() else 1
+
+    @slct.workflow(version=1)
+    async def subscription() -> None:
+        await slct.loop(cycle, 0)
+
+    worker = slct_cluster.worker([subscription])
+    run = slct_cluster.client.start(subscription)
+    worker.kill()
+    slct_cluster.advance(60)
+    run.tell("coupon", "SPRING")
+    slct_cluster.advance(600)
+    slct_cluster.worker([subscription])
+    run.result()
+    assert booked == ["SPRING"]
+
+
+def test_a_bug_that_has_passed_through_finally_is_corrected_and_resumed(slct_cluster):
+    fees, ran = {}, []
+
+    @slct.step
+    async def act(name: str) -> None:
+        ran.append(name)
+
+    @slct.step
+    async def unlock() -> None:
+        ran.append("unlock")
+
+    @slct.workflow(version=1)
+    async def locked() -> None:
+        try:
+            await act(fees["card"])
+        finally:
+            await unlock()
+
+    slct_cluster.worker([locked])
+    run = slct_cluster.client.start(locked)
+    assert run.get().status == "paused"
+    fees["card"] = "charge"
+    run.resume()
+    assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])

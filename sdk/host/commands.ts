@@ -221,7 +221,7 @@ export class Commands {
     const operation = "Op" in command ? this.#branches.operation(command.Op) : undefined;
     switch (command.Do) {
       case "interrupt":
-        return void (operation && interrupt(instance, operation, this.#timer));
+        return void (operation && interrupt(instance, operation, this.#timer, command.Return));
       case "drop":
         return void (operation && drop(instance, operation));
       case "refuse":

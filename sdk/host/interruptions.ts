@@ -9,11 +9,16 @@ import type { Operation } from "./branches.js";
 import { bugAt } from "./errors.js";
 
 /** @param timer the entry of the timer that has led to this. A retry must repeat it, or the code would interrupt again at once */
-export function interrupt(instance: Instance, operation: Operation, timer: string | undefined): void {
+export function interrupt(
+  instance: Instance,
+  operation: Operation,
+  timer: string | undefined,
+  returnsValue = false,
+): void {
   const { run } = instance;
   const open = openOf(run, operation);
   const error = causedBy(new Failure("it was interrupted", { code: "cancelled" }), ...(timer ? [timer] : []));
-  const answer = open && interruptOne(run, open, error);
+  const answer = open && interruptOne(run, open, error, returnsValue);
   if (answer === undefined) return;
   if (operation.child !== undefined) cancelChild(run, operation.child);
   instance.answer(answer);

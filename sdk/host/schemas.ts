@@ -100,7 +100,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   cancel: object({ Op: name, ID: text }),
   make: object({ Op: name, Chan: text, Buffer: count }),
   close: object({ Op: name, Chan: text }),
-  interrupt: object({ Op: name }),
+  interrupt: object({ Op: name }, { Return: flag }),
   drop: object({ Op: name }),
   finish: object({ Op: name }, { Failed: flag }),
   reply: object({ Op: name }, { Error: error }),

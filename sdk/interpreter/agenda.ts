@@ -6,8 +6,9 @@
 import type { Json, ResultOut } from "../../protocol/answers.js";
 import type { WaitEntry } from "../../protocol/format.js";
 import { readAs, readEntry } from "../../protocol/format.js";
-import { isInboxOf } from "../../protocol/names.js";
+import { isInboxOf, isPrivateTo } from "../../protocol/names.js";
 import { isOwedMark } from "../../protocol/owed.js";
+import type { SelectBody } from "../../protocol/requests.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import {
   letterOf,
@@ -17,9 +18,11 @@ import {
   readRetrySelect,
   startSelect,
   type JournalEntry,
+  type Resuming,
 } from "../../protocol/run.js";
 import { interruptionError } from "../../protocol/start.js";
 import { readError, writeError } from "../values/errors.js";
+import { entryForCode, resultForCode } from "./added-cases.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { clockAfter, newMoment } from "./clock.js";
@@ -35,12 +38,14 @@ import {
   isWaiting,
   releaseUnblocked,
   takeAnswered,
+  withdraw,
   type Answer,
   type Did,
   type Mismatch,
 } from "./operations.js";
 import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
 import { explainLosses, isUnfinished, loseAttempt, startableSteps, wakeStep } from "./steps.js";
+import { noteResumed, settleHeldValues } from "./unused.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
@@ -109,8 +114,11 @@ function perform(run: Run, task: Task): Turn | undefined {
       return endStep(run, task.entry);
     // What an earlier version has received, and the code now asks for.
     case "takeover": {
-      const result = !isOver(run) && run.takeover.received.length > 0 && run.takeover.next(newSelects(run));
+      if (run.held.size > 0) settleHeldValues(run);
+      const result = !isOver(run) && run.takeover.received.length > 0 && run.takeover.next(receivers(run));
       if (!result) return undefined;
+      if (run.registered.has(result.Select)) run.unstored.interrupted.add(result.Select);
+      withdraw(run, result.Select);
       run.agenda.unshift(task);
       return record(run, result);
     }
@@ -128,6 +136,15 @@ function perform(run: Run, task: Task): Turn | undefined {
       }
       return undefined;
   }
+}
+
+/** The open selects that a kept value may be for, the oldest first. */
+function receivers(run: Run): SelectBody[] {
+  const stored = [...run.registered.keys()].flatMap((op) => {
+    const open = run.open.get(op);
+    return open?.kind === "select" && !open.heirs ? { ID: op, Cases: open.cases } : [];
+  });
+  return [...stored, ...newSelects(run)].filter(({ ID = "" }) => !(run.arrived.has(ID) && run.registered.has(ID)));
 }
 
 function replayEntry(run: Run, at: number): Turn | undefined {
@@ -209,18 +226,20 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
     // The run has ended without this result. A signal in it is unread.
     const isNew = registered.delete(Select) && journal.get(Select) === undefined && !journal.isPast(Select, loops);
     if (isNew && Op === 1 && Ok && isInboxOf(origin.id, String(Chan))) takeover.keep(result);
-  } else return record(run, result);
+  } else return record(run, resultForCode(run, result));
   return undefined;
 }
 
-/** A value was handed over for a thread that has stopped, and it matters: it is from an inbox, or a retry may follow. */
+/** A value was handed over for a select that is withdrawn, and it matters: the code may receive it later, or a retry may follow. */
 export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boolean {
   if (!run.unstored.cancels.has(Select) || run.unstored.handled.has(Select) || !Ok || Op > 2) return false;
-  return (thrownBy(run) !== undefined && !isCancelled(run)) || isInboxOf(run.origin.id, String(Chan));
+  if (thrownBy(run) !== undefined && !isCancelled(run)) return true;
+  // A private channel may end with the branch that has waited there.
+  return Op === 1 && (!isPrivateTo(run.origin.id, String(Chan)) || run.unstored.interrupted.has(Select));
 }
 
 /** Makes an entry of a result, unless the journal has one or the code no longer waits for it. */
-function record(run: Run, result: ResultOut): Turn | undefined {
+function record(run: Run, { steps, ...result }: ResultOut & Resuming): Turn | undefined {
   const { Select: op } = result;
   const { journal, loops } = run;
   run.registered.delete(op);
@@ -238,7 +257,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
   const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);
-  Object.assign(entry, newMoment(run, entry));
+  Object.assign(entry, newMoment(run, entry), steps && { steps });
   journal.push(entry);
   addLoad(run, entry);
   return give(run, entry);
@@ -260,6 +279,8 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
   run.given = entry;
+  if (!run.isReplay) run.unstored.given.push(entry);
+  noteResumed(run, entry);
   enterEpoch(run, entry);
   run.clock = clockAfter(run.clock, entry, run.loops);
   if (op === cancelSelect) return wait && cancel(run, wait);
@@ -269,8 +290,9 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   }
   const isProtected = run.open.get(op)?.thread.cancellation.isProtected;
   if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.wentOn.push(op);
-  const open = takeAnswered(run, entry);
-  if (open) return { kind: "answer", answer: { open, entry } };
+  const forCode = run.addsCases ? entryForCode(run, entry) : entry;
+  const open = takeAnswered(run, forCode);
+  if (open) return { kind: "answer", answer: { open, entry: forCode } };
   return run.probe ? void run.probe.unasked.add(op) : { kind: "mismatch", mismatch: { op, recorded: is } };
 }
 

@@ -173,7 +173,11 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
     ...common,
     ...(journal && { journal }),
     add,
-    cancel: [...unstored.cancels],
+    // A select that has got more cases replaces the stored one.
+    cancel: [
+      ...unstored.cancels,
+      ...(run.addsCases ? add.map(({ ID }) => ID).filter((id) => run.registered.has(id)) : []),
+    ],
   };
 }
 

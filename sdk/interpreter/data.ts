@@ -48,6 +48,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(dates && { dates }),
     ...(keepsDates(run) && { keepsDates: true }),
     ...(run.hasRefusedValue && { refusedValue: true }),
+    ...(run.addsCases && { addsCases: true }),
     ...(minRelease && { minRelease }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(timeoutFrom && { timeoutFrom }),

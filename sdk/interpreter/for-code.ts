@@ -9,7 +9,7 @@ export { notice, type Cancellation } from "./cancellation.js";
 export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
 export { beginSlot, failSlot, putOff } from "./compensation.js";
-export { keepsDates, letsValuesPass } from "./earlier.js";
+export { excludeOlderWorkers, keepsDates, letsValuesPass } from "./earlier.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
 export {
@@ -43,11 +43,13 @@ export {
   mustStop,
   nameOperation,
   noteNamed,
+  noteTimeout,
   operationAhead,
   passSpawns,
   refusalOf,
   tell,
   use,
+  withdrawLoser,
   type Answer,
   type Did,
   type Mismatch,
@@ -72,4 +74,5 @@ export { selectsMax } from "./selects.js";
 export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
+export { throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";

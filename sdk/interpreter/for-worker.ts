@@ -5,6 +5,7 @@
  */
 export { reasonToPause } from "./exhaustion.js";
 export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js";
+export { brokenEndOf, wreckOf, wreckOfStored, type Wreck } from "./broken-end.js";
 export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";
 export { lacksEpochs } from "./epochs.js";
@@ -16,8 +17,18 @@ export type { OpenStep } from "./open.js";
 export { namedToCancel } from "./operations.js";
 export { explained, sizeWarning } from "./payload.js";
 export { fits } from "./portions.js";
-export { doubtfulRefusal, placeOf, refusalIn, remedyFor, rescueOf, type Refusal, type Remedy } from "./refusals.js";
-export { plainRequestOf, type LimitNotices, type Request } from "./request.js";
+export {
+  doubtfulRefusal,
+  hasThrownBug,
+  placeOf,
+  refusalIn,
+  remedyFor,
+  rescueOf,
+  type Loss,
+  type Refusal,
+  type Remedy,
+} from "./refusals.js";
+export { plainRequestOf, type LimitNotices, type Request, type Setting } from "./request.js";
 export {
   brokenBy,
   hasFailed,
@@ -29,7 +40,9 @@ export {
   type Ending,
   type Run,
 } from "./run.js";
-export { hasChangesOf, hasNewKeys, withOlderWays } from "./since.js";
+export { hasChangesOf, hasNewKeys, moveOf, withOlderWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
-export { takeAborted, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
+export { takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
 export { placesAround } from "./lost-places.js";
+export { withRevivedValues } from "./unused.js";
+export { mayHaveWayOut, withoutWayOut } from "./way-out.js";

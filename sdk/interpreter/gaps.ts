@@ -43,8 +43,12 @@ export function withFittingJournal(run: Run, given: RunningData): RunningData | 
   const at = given.journal.findIndex(({ op }) => op === broken.details["Op"]);
   // A compensation that has finished must not run again under another operation.
   if (at < (given.gaps?.at ?? Infinity) || given.retried?.isOwed) throw broken;
-  const received = withReturned(run, given, given.journal.slice(at));
-  return { ...given, ...keyOwnersOf(given, given.journal.slice(at)), journal: given.journal.slice(0, at), received };
+  return { ...withDropped(run, given, given.journal.slice(at)), journal: given.journal.slice(0, at) };
+}
+
+/** The data with what it needs if these entries leave its journal: their values return, and no other work gets their keys. */
+export function withDropped(run: Run, data: RunningData, dropped: readonly JournalEntry[]): RunningData {
+  return { ...data, ...keyOwnersOf(data, dropped), received: withReturned(run, data, dropped) };
 }
 
 /** The children that the code waits for, and about which the rewind has not decided. */

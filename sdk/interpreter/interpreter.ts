@@ -15,7 +15,7 @@ import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
 import { beginRounds } from "./exhaustion.js";
-import { callsOf, cancelBound, noteOwner, releaseEffects, stopThreads } from "./operations.js";
+import { callsOf, cancelBound, noteOwner, noteStoppedBranches, releaseEffects, stopThreads } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
@@ -99,7 +99,8 @@ export function step(run: Run, input: Input): void {
     case "ended":
       return isOver(run) ? undefined : end(run, input.outcome);
     case "broken":
-      if (run.phase.is !== "broken") run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run) };
+      if (run.phase.is !== "broken")
+        run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run), isInReplay: run.isReplay };
       return;
     case "owed":
       return void (run.owed ??= { error: input.error });
@@ -162,6 +163,8 @@ function deferred(run: Run): void {
 
 function end(run: Run, outcome: Completion): void {
   releaseEffects(run);
+  // What the branches have not used stays visible as unread.
+  if ("value" in outcome) noteStoppedBranches(run, run.main);
   cancelBound(run, "");
   run.phase = { is: "ended", outcome, causes: thrownBy(run) };
 }

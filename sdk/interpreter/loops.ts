@@ -9,7 +9,7 @@ import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } f
 import { enterIteration, timeOf } from "./clock.js";
 import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
-import { addName, callsOf, endScope, releaseEffects } from "./operations.js";
+import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "./operations.js";
 import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 import { forgetOlderWays } from "./since.js";
@@ -121,6 +121,7 @@ function dropIteration(
   const inner = [...run.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
   for (const map of [run.used, run.stopped, run.loops, run.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
+  for (const branch of run.resumed.keys()) if (`${branch}.`.startsWith(inside)) run.resumed.delete(branch);
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.process)) return { dropped, spared, values: undefined, children: {} };
   const { seed } = run.data;
@@ -158,6 +159,8 @@ type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonl
 
 /** One entry takes the place of the loop. */
 export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, end: LoopEnd): void {
+  // A failed iteration keeps its entries, and they must tell which of its values have returned.
+  if ("error" in end) noteStoppedBranches(run, iteration);
   // A retry of its caller lets a cancelled child continue.
   const mayContinue = !isCancelled(run) || run.slot !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };

@@ -23,12 +23,16 @@ export interface OpenSelect extends Named {
   readonly choice: SelectBody["Choice"];
   /** Grows with each select that the code opens. The service registers them in that order. */
   position?: number;
+  /** While the state has this select with fewer cases: the position here of each of those. */
+  heirs?: readonly number[] | undefined;
 }
 
 export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
+  /** The stopped step that it continues, and whose idempotency key it has. */
+  readonly keyOp?: string | undefined;
   /** `sleeping`: between two attempts. Only {@link OpenOperations.setState} changes it. */
   readonly state: "due" | "running" | "sleeping";
   /** Why it was aborted, for example because the run was cancelled. No further attempt follows. */
@@ -130,6 +134,7 @@ export class OpenOperations {
     if (open?.kind !== "select") return;
     if (this.newCalls.delete(open)) this.watchedCalls.add(open);
     this.newWaits.delete(open);
+    open.heirs = undefined;
   }
 
   setState(step: OpenStep, state: OpenStep["state"]): void {

@@ -11,6 +11,7 @@ import { caseOps, labelOf, onlyReceive, parseLabel, type Operation } from "../..
 import { letterOf, retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { shortError } from "../../protocol/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
 import type { Thread } from "./cancellation.js";
 import type { Named, Open, OpenStep } from "./open.js";
@@ -20,6 +21,7 @@ import { addLoad, makeRoom } from "./portions.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
+import { noteHeldValues, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
@@ -61,6 +63,7 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
   if (isCleanup(run, scope.thread, operation)) run.hasCleanedUp = true;
   run.slot?.asked.push(op);
   run.probe?.asked.set(op, operation);
+  run.probe?.turns.set(op, run.given?.op ?? "");
   return { op, is, thread: scope.thread };
 }
 
@@ -73,14 +76,16 @@ function isCleanup({ main }: Run, thread: Thread, operation: Operation): boolean
 }
 
 /** @param given see `given` of {@link JournalEntry} */
-export function mismatchOf(run: Run, named: Named, given?: string): Mismatch | undefined {
+export function mismatchOf(run: Run, named: Named, operation: Operation, given?: string): Mismatch | undefined {
   const { op, is } = named;
   const entry = run.journal.get(op);
   const begun = otherStepAt(run, named);
   if (begun !== undefined && entry === undefined) return { op, recorded: begun, asked: is };
   const loop = run.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
   const recorded = entry?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is ?? loop ?? is;
-  if (recorded !== is && !(entry && isSameInFork(run, recorded, is))) return { op, recorded, asked: is };
+  const isSame = recorded === is || (entry !== undefined && isSameInFork(run, recorded, is));
+  if (!isSame && !(operation.kind === "select" && addsCases(run, op, operation.cases)))
+    return { op, recorded, asked: is };
   const known = readAs(entry, "effect")?.inputFingerprint;
   if (known === undefined || given === undefined || known === given) return undefined;
   return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
@@ -118,7 +123,10 @@ export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
   run.needsNewWorker ||= open.kind === "select" && open.cases.some(isTake);
   if (run.phase.is === "stopping" && !mayGoOn(open)) return void run.stopped.set(open.op, open);
-  run.open.add(open, run.registered.has(open.op));
+  const stored = run.registered.get(open.op);
+  const hasMoreCases = open.kind === "select" && (stored ?? open.is) !== open.is && !run.journal.get(open.op);
+  if (hasMoreCases) withOldTimers(run, open);
+  run.open.add(open, stored !== undefined && !hasMoreCases);
   run.isWide ||= run.open.waits >= selectsMax;
 }
 
@@ -281,6 +289,27 @@ export function interruptSelect(run: Run, open: Open): boolean {
   return true;
 }
 
+/** Ends a select even if it has received a value. The run keeps that value for its next receive. */
+export function withdrawReceive(run: Run, open: Open): boolean {
+  const { op } = open;
+  const result = run.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+  if (result?.Op === caseOps.recv && result.Ok) run.arrived = new Set([...run.arrived].filter((one) => one !== op));
+  return interruptSelect(run, open);
+}
+
+/**
+ * Ends a receive that has lost a race, and that nothing else awaits.
+ * @param next the operation with which it would wait again
+ */
+export function withdrawLoser(run: Run, open: Open, next: string): boolean {
+  const { op } = open;
+  const { registered, journal, takeover } = run;
+  const hasGoneOn = registered.has(next) || journal.get(next) || takeover.received.some(({ Select }) => Select === op);
+  // A worker up to 0.4 has left it open, so it may have a result that the code is to get.
+  if (run.isReplay && registered.has(op) && !hasGoneOn) return false;
+  return withdrawReceive(run, open);
+}
+
 /** Tells the threads whose cancellation has begun with `error`: open selects throw, steps go on to their end. */
 export function interrupt(run: Run, error: Error): Answer[] {
   const answers: Answer[] = [];
@@ -310,11 +339,15 @@ export function leaveCancellationToCode(run: Run): Answer[] {
 
 /**
  * Interrupts one operation. The run still waits until the attempt of a step has ended.
+ * @param returnsValue a value that a select has received already stays with the run, for its next receive
  * @returns the error that ends a select, unless its result comes first
  */
-export function interruptOne(run: Run, open: Open, error: Error): Answer | undefined {
+export function interruptOne(run: Run, open: Open, error: Error, returnsValue = false): Answer | undefined {
+  // The main function and the body of a loop catch an interruption, or fail the run with it.
+  noteHeldValues(run, [open], (branch) => open.op.startsWith(`${branch}.`) && /^(.*\.)?\d+$/.test(branch));
   if (open.kind === "step") abortStep(run, open, error);
-  return open.kind === "select" && interruptSelect(run, open) ? { open, error } : undefined;
+  const end = returnsValue ? withdrawReceive : interruptSelect;
+  return open.kind === "select" && end(run, open) ? { open, error } : undefined;
 }
 
 /** The next commit cancels this child. */
@@ -363,9 +396,28 @@ export function addName(run: Run, list: "bound" | "disowned", name: string): voi
   addLoad(run, name, true);
 }
 
-export function endScope(run: Run, scope: Scope): void {
+/** @param isStopped its own code has not ended */
+export function endScope(run: Run, scope: Scope, isStopped = false): void {
   scope.ended = true;
+  noteStoppedBranches(run, scope, isStopped);
   endOperation(run, scope.path);
+}
+
+/** Decides about the values of the branches within a scope that ends. @param isStopped the scope counts as one of them */
+export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false): void {
+  const inside = path && `${path}.`;
+  const isInside = (branch: string) => (branch === path ? isStopped : branch.startsWith(inside));
+  noteHeldValues(run, openIn(run, inside), isInside);
+  settleHeldValues(run, { prefix: inside, isInside });
+}
+
+/** To be called before the code of a scope is told that its time is over. */
+export function noteTimeout(run: Run, { path }: Scope): void {
+  noteHeldValues(run, openIn(run, `${path}.`), (branch) => `${branch}.`.startsWith(`${path}.`));
+}
+
+function* openIn({ open }: Run, prefix: string): Iterable<Open> {
+  for (const one of open.values()) if (one.op.startsWith(prefix)) yield one;
 }
 
 /** The code no longer waits for this operation. */
@@ -389,7 +441,7 @@ function abortStep(run: Run, step: OpenStep, error: Error): void {
 }
 
 /** Removes the select of an operation. */
-function withdraw({ retries, timers, ended, registered, unstored }: Run, op: string): void {
+export function withdraw({ retries, timers, ended, registered, unstored }: Run, op: string): void {
   const retry = retries.get(op);
   const select = retry === undefined ? op : retrySelect(op, retry.attempts);
   retries.delete(op);

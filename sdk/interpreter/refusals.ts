@@ -5,7 +5,7 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { errorOf, readAs } from "../../protocol/format.js";
+import { errorOf, isOperation, readAs } from "../../protocol/format.js";
 import { isBytes, storeAdvice } from "../../protocol/large-values.js";
 import type { MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run.js";
@@ -13,10 +13,12 @@ import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.
 import { sizeOf, sizeText } from "../values/size.js";
 import { isStranded } from "./agenda.js";
 import type { Commit, Outgoing } from "./commit.js";
+import { keepsDates } from "./earlier.js";
+import { Journal } from "./journal.js";
 import { bytesOf, fullestPart, isAboutValues, largestOp, tooMany, type Sent } from "./payload.js";
 import { canJoinPortions } from "./portions.js";
 import { plainRequestOf, type Request } from "./request.js";
-import type { Effect, Origin, Run } from "./run.js";
+import { isBuiltIn, type Effect, type Origin, type Run } from "./run.js";
 import { moveOf } from "./since.js";
 import { isAtMostOnce } from "./open.js";
 import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
@@ -110,7 +112,8 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
       const { result } = refusal;
       const { results, interrupted } = run.unstored;
       const isNew = !results.some(({ Select }) => Select === result.Select);
-      const isNeeded = isNew && (interrupted.has(result.Select) || isStranded(run, result));
+      const isNeeded =
+        isNew && (interrupted.has(result.Select) || run.open.has(result.Select) || isStranded(run, result));
       if (isNeeded) return { ...rewind(run, { results: [...results, result] }), taken: result.Select };
       const Cancel = (body.Cancel ?? []).filter((select) => select !== result.Select);
       return { kind: "keepSelect", result, commit: changed(commit, { Cancel }) };
@@ -228,14 +231,42 @@ const smallResultMax = 64 * 1024;
 
 /** What a worker stores before it leaves: the results of steps, and the attempts that it has lost. */
 export function rescueOf(run: Run, loss: Loss): Request {
-  const data = rescuedData(run, loss);
+  const data = { ...rescuedData(run, loss), ...(hasThrownBug(run) && { threw: true as const }) };
   // Published values may be why the last commit was too much.
   if (run.trouble.isTooMuch) return plainRequestOf(new Map(), data);
   const { published, streams, lastAttempt = 0, publishing } = loss.outgoing;
   return plainRequestOf(published, streams ? { ...data, streams, lastAttempt, publishing } : data);
 }
 
-function rescuedData(run: Run, { begun, why }: Loss): RunningData {
+/** Whether the code has met a bug after an operation, which a `finally` may have asked for: see way-out.ts. */
+export function hasThrownBug(run: Run): boolean {
+  const { phase, given, origin } = run;
+  if (phase.is !== "broken" || phase.error.code !== "bug" || origin.isPinned || moveOf(run)) return false;
+  return given !== undefined && isOperation(given.op) && !isBuiltIn(origin.process);
+}
+
+/** The stored data with what the code has got since. A replay of `added` makes the effects that are not stored. */
+export function withGiven(run: Run, stored: RunningData): { data: RunningData; added: readonly JournalEntry[] } {
+  const known = new Journal(stored.journal, false);
+  const loops = new Map(Object.entries(stored.loops ?? {}));
+  const given = run.unstored.given.filter(({ op }) => !known.get(op) && !known.isPast(op, loops));
+  const added = given.map((entry) => run.journal.get(entry.op) ?? entry);
+  const ops = new Set(added.map(({ op }) => op));
+  const retries = new Map([...unpackRetries(stored)].filter(([op]) => !ops.has(op)));
+  const { begun = [], ended = [] } = stored;
+  const data = {
+    ...stored,
+    moreRetries: undefined,
+    ...packRetries(retries),
+    ...(keepsDates(run) && { keepsDates: true as const }),
+    begun: begun.filter(({ op }) => !ops.has(op)),
+    ended: ended.filter(({ op }) => !ops.has(op)),
+    received: run.takeover.received,
+  };
+  return { data, added };
+}
+
+export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
   const { isTooMuch } = run.trouble;
   const results = [...run.unstored.ended.values()].filter((entry) => !isTooMuch || bytesOf(entry) <= smallResultMax);
   const data = withEnded(run, results);

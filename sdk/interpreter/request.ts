@@ -94,7 +94,10 @@ const messagesMax = 512;
 
 export function requestOf(id: string, content: Content, setting: Setting): Request {
   const { labels, notices, atEnd } = setting;
-  const { vars, cancel, effects, mark } = content;
+  const { vars, effects, mark } = content;
+  const added = new Set(content.cancel.length > 0 ? content.add.map(({ ID }) => ID) : []);
+  const replace = content.cancel.filter((id) => added.has(id));
+  const cancel = content.cancel.filter((id) => !replace.includes(id));
   const add = setting.hasReferences ? content.add : content.add.map(withoutReferences);
   const { data, journal } = content.spilled ?? content;
   const covered = new Map<unknown, "value" | "trace">();
@@ -115,6 +118,7 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
     ...(vars && { Vars: vars }),
     ...(add.length > 0 && { Add: add }),
     ...(cancel.length > 0 && { Cancel: cancel }),
+    ...(replace.length > 0 && { Replace: replace }),
     ...(makes.length > 0 && { Make: makes }),
     ...(closes.length > 0 && { Close: closes }),
     ...(states.length > 0 && { Spawn: states }),

@@ -18,6 +18,7 @@ import type {
   Owed,
   Past,
   ProcessHeaders,
+  ResumedStep,
   RunningData,
   StepRetry,
   WrittenError,
@@ -43,7 +44,12 @@ export type Phase =
   | { readonly is: "stopping" | "undoing" | "legacyCompensation"; readonly causes: readonly string[] }
   | { readonly is: "ended"; readonly outcome: Completion; readonly causes: readonly string[] | undefined }
   /** Every further run of this code would meet the error. Nothing may be stored. */
-  | { readonly is: "broken"; readonly error: SlctError; readonly outcome: Completion | undefined };
+  | {
+      readonly is: "broken";
+      readonly error: SlctError;
+      readonly outcome: Completion | undefined;
+      readonly isInReplay: boolean;
+    };
 
 /** See clock.ts. Times of the log, in unix ms. */
 export interface Clock {
@@ -138,6 +144,13 @@ export interface Run {
   readonly mayHaveBegun: MayHaveBegun;
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
+  /** See unused.ts: the values of branches that are being stopped, by their receives, and the steps that go on, by branch. */
+  readonly held: Map<string, HeldValue>;
+  readonly resumed: Map<string, ResumedStep[]>;
+  /** For the log of the worker. The runner takes them. */
+  readonly warnings: Set<string>;
+  /** See {@link RunningData.addsCases}. */
+  addsCases: boolean;
 
   /** The clock of the worker when the code last got something, and what it lacks to the time of the log. */
   clockMs: number;
@@ -177,6 +190,14 @@ export interface Move {
   readonly from: string;
   /** That code may have got further than the journal says, and begun a step there. */
   readonly isAhead: boolean;
+}
+
+export interface HeldValue {
+  /** How far the branch has come with it. `tried`: a step has had only failed attempts. */
+  readonly use: "none" | "tried" | "begun";
+  /** The operations that are stopped. */
+  readonly waits: readonly string[];
+  readonly steps: readonly ResumedStep[];
 }
 
 /** See places.ts. */
@@ -256,6 +277,10 @@ export interface Origin extends Snapshot {
   /** Effects that the service has refused, and selects whose values their schemas have, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
   readonly isProbe?: true;
+  /** The probe is that of way-out.ts. */
+  readonly findsWayOut?: true;
+  /** The selects of the state, if the cluster can replace one. */
+  readonly selects?: readonly SelectOut[] | undefined;
   readonly mayHaveBegun?: MayHaveBegun | undefined;
   /** The steps that this worker has begun right after a wait, in any run of this code. See {@link RunningData.next}. */
   readonly firstSteps?: ReadonlySet<string> | undefined;
@@ -299,6 +324,8 @@ export interface Definition {
 /** What has happened since the last put-back. */
 export interface Changes {
   readonly results: ResultOut[];
+  /** The entries that the code has got, also those that a loop has dropped since. */
+  readonly given: JournalEntry[];
   /** Entries of the steps that have ended, by operation. */
   readonly ended: Map<string, JournalEntry>;
   readonly effects: Map<string, Effect>;
@@ -345,6 +372,10 @@ export type Task =
 
 export interface Probe {
   readonly asked: Map<string, Operation>;
+  /** For each of them, the operation whose result began the turn in which the code asked for it. */
+  readonly turns: Map<string, string>;
+  /** Where it has let the code throw, and whether the code has then asked for what the run has there. */
+  thrown?: { readonly op: string; readonly recorded: string | undefined; isPassed: boolean };
   /** Entries of the journal that the code did not wait for. */
   readonly unasked: Set<string>;
   /** IDs of the processes that it has started, by operation. */
@@ -388,7 +419,7 @@ export function newRun(origin: Origin): Run {
     slot: undefined,
     owed: undefined,
     hasRefusedValue: data.refusedValue ?? false,
-    probe: origin.isProbe && { asked: new Map(), unasked: new Set(), spawned: new Map(), older: new Map() },
+    probe: origin.isProbe && newProbe(),
     data,
     vars: {},
     headers: { ...data.headers },
@@ -402,6 +433,10 @@ export function newRun(origin: Origin): Run {
     occupancy: origin.occupancy ?? { count: registered.size, delivered: 0 },
     mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
     takeover: new Takeover(left, data.received),
+    held: new Map(),
+    resumed: new Map(),
+    warnings: new Set(),
+    addsCases: data.addsCases ?? false,
     clockMs: 0,
     skewMs: origin.skewMs ?? 0,
     since: sinceOf(data),
@@ -416,18 +451,27 @@ export function newRun(origin: Origin): Run {
   };
   // After a crash another worker could choose another version, whose steps would get the same idempotency keys.
   if (origin.isPinned) run.unstored.hasOther = true;
-  for (const [id, { select }] of left ?? []) {
-    run.unstored.hasOther = true;
-    if (select.Result !== undefined || !run.registered.delete(id)) continue;
-    run.unstored.cancels.add(id);
-    run.unstored.interrupted.add(id);
-  }
+  if (left) withdrawLeft(run, left);
   return run;
+}
+
+function newProbe(): Probe {
+  return { asked: new Map(), turns: new Map(), unasked: new Set(), spawned: new Map(), older: new Map() };
+}
+
+function withdrawLeft({ unstored, registered }: Run, left: Left): void {
+  for (const [id, { select }] of left) {
+    unstored.hasOther = true;
+    if (select.Result !== undefined || !registered.delete(id)) continue;
+    unstored.cancels.add(id);
+    unstored.interrupted.add(id);
+  }
 }
 
 export function noChanges(): Changes {
   return {
     results: [],
+    given: [],
     ended: new Map(),
     effects: new Map(),
     cancels: new Set(),

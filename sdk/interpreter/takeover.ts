@@ -81,9 +81,10 @@ export class Takeover {
     return true;
   }
 
-  /** Keeps a value that came for a thread that has stopped, or the result of its send. */
+  /** Keeps a value that came for a thread that has stopped, or the result of its send. A channel keeps its order. */
   keep(result: ResultOut): void {
-    this.#events = [...this.#events, result];
+    const later = this.#events.findIndex(({ Chan, At }) => Chan === result.Chan && At > result.At);
+    this.#events = this.#events.toSpliced(later < 0 ? Infinity : later, 0, result);
   }
 
   /** The next event that one of these new selects waits for, as its result. */

@@ -4,7 +4,7 @@
 import { beginSlot, brokenBy, failSlot, putOff } from "../interpreter/for-code.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { undoingText } from "../../protocol/owed.js";
-import { writeThrown } from "../values/frames.js";
+import { readable, writeThrown } from "../values/frames.js";
 import type { Instance } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";
 
@@ -30,7 +30,8 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     }
     try {
       await (one.begun ?? undo());
-    } catch (thrown) {
+    } catch (caught) {
+      const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
       if (instance.selectOfInvalid(thrown) !== undefined) return void instance.turns.break(bugOf(thrown));
       const error = writeThrown(thrown);

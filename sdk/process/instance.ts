@@ -20,6 +20,7 @@ import {
   progressOf,
   step,
   tell,
+  throwsInstead,
   type Answer,
   type Cancellation,
   type Did,
@@ -88,6 +89,8 @@ export interface RemoteCode {
 
 /** The end of a warning about something that will never be done. */
 export const endsWithout = "the run ends without it";
+/** The message of the error that a probe lets the code throw: see interpreter/way-out.ts. */
+export const probeText = "slct looks for the steps that have followed a bug";
 /** The most unused sends that are remembered. */
 const unusedMax = 100;
 
@@ -165,7 +168,13 @@ export class Instance {
     this.turns.admit(is, code);
     const named = nameOperation(this.run, scope, operation, is);
     if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite()) });
-    const mismatch = mismatchOf(this.run, named, given);
+    const mismatch = mismatchOf(this.run, named, operation, given);
+    if (
+      this.settings.findsWayOut &&
+      throwsInstead(this.run, scope, { ...named, kind: operation.kind }, mismatch?.recorded)
+    )
+      // A host passes only its own errors on to the code.
+      throw this.settings.process.isHosted ? new SlctError("not_durable", probeText) : new Error(probeText);
     if (mismatch) throw this.turns.mismatch(mismatch);
     return named;
   }
@@ -312,6 +321,8 @@ export class Instance {
     const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
     for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
     this.newSteps.length = 0;
+    for (const text of this.run.warnings) warn(`run ${id}: ${text}`, `${this.settings.process.name} ${text}`);
+    this.run.warnings.clear();
     if (unused.length > unusedMax) this.unusedSends.clear();
   }
 

@@ -12,6 +12,7 @@ import {
   waitOfLoop,
   type Scope,
 } from "../interpreter/for-code.js";
+import { readable } from "../values/frames.js";
 import { restore } from "../values/json.js";
 import { readLoopError, writeLoopError, causedBy, causesOf } from "./thrown.js";
 import type { LoopDone } from "./context.js";
@@ -39,7 +40,8 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     try {
       const state = restore(values.visible({ value: structuredClone(carry), none, dates })) as C;
       next = await callBody(run, iteration, () => body(state, iteration));
-    } catch (thrown) {
+    } catch (caught) {
+      const thrown = readable(caught);
       endRequests(instance, iteration, { hasThrown: true });
       const error = writeLoopError(thrown);
       endLoop(run, loop, iteration, { error, causes: causesOf(thrown) });

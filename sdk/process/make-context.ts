@@ -11,6 +11,7 @@ import {
   lastOp,
   leaveLoop,
   newScope,
+  noteTimeout,
   notice,
   passSpawns,
   readClock,
@@ -35,7 +36,7 @@ import { channels, processes } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
-import { checkedItems, defaultConcurrency, fingerprintOf, refusedAfterAbort, runMap } from "./map.js";
+import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./map.js";
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
 import { recorded } from "./recorded.js";
@@ -100,7 +101,7 @@ function branching(scope: Scope, instance: Instance) {
     // An error of a cancelled thread tells the one that awaits it.
     const then: typeof thread.then = (onValue, onError) =>
       thread.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
-    return running<T, PromiseLike<T>>({ then }, is, () => endScope(run, own));
+    return running<T, PromiseLike<T>>({ then }, is, () => endScope(run, own, true));
   };
 }
 
@@ -121,6 +122,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
         const details = { Kind: "scope", Details: null };
         const late = () => {
           const error = new Failure(`it took longer than ${timeout}`, { code: "timeout", details, maybeDone: true });
+          noteTimeout(run, own);
           instance.interrupt(part.begin(causedBy(error, `${own.path}.1`), true), error);
         };
         try {
@@ -157,17 +159,15 @@ function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
     const fingerprint = fingerprintOf(items);
     const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
     const part = scope.thread.cancellation.part(false);
-    let isOpen = true;
     const runAll = async (_: ProcessContext, own: Scope) => {
       try {
         tell(instance.run, scope.thread);
         return await runMap(own, instance, { total: items.length, concurrency, fingerprint, runItem });
       } finally {
-        isOpen = false;
         scope.thread.cancellation.leave(part);
       }
     };
-    return refusedAfterAbort(branching(scope, instance)("map", part, runAll, fingerprint), () => isOpen);
+    return branching(scope, instance)("map", part, runAll, fingerprint);
   };
 }
 

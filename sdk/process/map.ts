@@ -16,10 +16,8 @@ import type { OpenMap, Scope } from "../interpreter/for-code.js";
 import { fingerprint, hashOf } from "../../protocol/frozen/fingerprint.js";
 import { errorOf } from "../../protocol/format.js";
 import { Failure } from "../values/errors.js";
-import type { Running } from "./context.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf, isOutcome } from "./thrown.js";
-import { running } from "./waiting.js";
 
 export const defaultConcurrency = 10;
 /** Each running item may need one of the selects of its state. */
@@ -58,18 +56,6 @@ function textOf(item: unknown): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** A map that has lost a select never ends, so waiting for it again is a bug. */
-export function refusedAfterAbort<T>(map: Running<T>, isOpen: () => boolean): Running<T> {
-  let outcome: PromiseLike<T> = map;
-  const abort = () => {
-    const advice = "To answer requests or read signals while it runs, wait for those in p.go";
-    const error = new Error(`p.map has lost a select, which has stopped it. ${advice}`);
-    if (isOpen()) outcome = { then: (onValue, onError) => Promise.reject(error).then(onValue, onError) };
-    map["~abort"]();
-  };
-  return running<T, PromiseLike<T>>({ then: (onValue, onError) => outcome.then(onValue, onError) }, map.label, abort);
 }
 
 /** @param scope that of the map, with a cancellation of its own */

@@ -25,20 +25,25 @@ import {
 import type { ResultOut } from "../../protocol/answers.js";
 import type { StepNotes, Stored, WrittenError } from "../../protocol/run.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
-import { writeThrown } from "../values/frames.js";
+import { readable, writeThrown } from "../values/frames.js";
 import { inputOf } from "../values/json.js";
 import { intercept } from "../values/intercept.js";
 import { bugOf, isOutcome, causesOf } from "./thrown.js";
 import { compensate } from "./compensations.js";
-import { Instance } from "./instance.js";
+import { Instance, probeText } from "./instance.js";
 import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
 import { notesOf, notesWarning } from "./step-notes.js";
 import { isNeverRetried } from "./step.js";
 
+const unawaitedText =
+  "a branch has failed while nothing awaited it, so no catch gets its error. To catch it, await the branches together with Promise.all";
+
 export class Runner {
   readonly run: Run;
   readonly instance: Instance;
+  /** What has ended a probe for the way out of a bug. */
+  thrown: { readonly isOwn: boolean; readonly causes: readonly string[] } | undefined;
   #beginUndo: () => void = () => undefined;
 
   private constructor(settings: Settings) {
@@ -135,6 +140,7 @@ export class Runner {
       for (let between; (between = instance.turns.takeBetween());) await this.#turn(await between);
       for (let thrown = instance.takeError(); thrown && !isOver(run); thrown = instance.takeError()) {
         const { error, handle } = thrown;
+        if (!handle && isOutcome(error) && !run.isReplay) run.warnings.add(unawaitedText);
         await this.#turn(() => (handle ? handle(error) : void this.#fail(error, false)));
       }
     }
@@ -185,8 +191,14 @@ export class Runner {
     }
   }
 
-  async #fail(error: unknown, isMain: boolean): Promise<void> {
+  async #fail(thrown: unknown, isMain: boolean): Promise<void> {
     const { run, instance } = this;
+    const error = readable(thrown);
+    if (instance.settings.findsWayOut) {
+      const isOwn = JSON.stringify(writeThrown(error)).includes(probeText);
+      if (!isOver(run)) this.thrown = { isOwn, causes: causesOf(error) };
+      return void instance.turns.break(bugOf(error));
+    }
     const isFirst = run.phase.is === "running";
     if (isFirst && !isOutcome(error)) return void instance.turns.break(bugOf(error));
     const written = writeThrown(error);

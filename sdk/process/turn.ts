@@ -9,14 +9,22 @@
  * shows at once, and the turn goes on for a limited time. Otherwise it shows when the code asks between two turns, and
  * then the run is broken.
  */
-import { brokenBy, isOver, step, type Mismatch, type Run } from "../interpreter/for-code.js";
+import { brokenBy, isOver, outcomeOf, step, type Mismatch, type Run } from "../interpreter/for-code.js";
 import type { Completion } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
+import { readable, writeThrown } from "../values/frames.js";
+import { catchEscapes, type Escapes } from "./escapes.js";
 import { callSite, placeOf, startWatching, stepSite, stopWatching, type Guard, type Site } from "./guard.js";
+import { raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
+import { bugOf, isOutcome } from "./thrown.js";
 
 /** Tests may replace the global one later. */
 const setTimer = setTimeout;
+/** The rejections of one run that a warning names. */
+const rejectionsMax = 100;
+/** The rejected promises of which the program has not been told. */
+const caught = new WeakSet<object>();
 
 export class Turns {
   readonly #run: Run;
@@ -28,6 +36,17 @@ export class Turns {
   /** Work that the code waits for. It gives the begin of the next turn. */
   #between: (() => Promise<() => void>) | undefined;
 
+  /** The promises of the code that are rejected, and that nothing awaits so far. */
+  readonly #rejections = new Map<object, unknown>();
+  readonly #escapes: Escapes = {
+    rejected: (promise, reason) => {
+      caught.add(promise);
+      if (this.#rejections.size < rejectionsMax) this.#rejections.set(promise, readable(reason));
+    },
+    handled: (promise) => this.#rejections.delete(promise) || caught.has(promise),
+    threw: (error) => void this.break(bugOf(readable(error))),
+  };
+
   constructor(run: Run, settings: Settings) {
     this.#run = run;
     this.#settings = settings;
@@ -35,9 +54,22 @@ export class Turns {
 
   async run(begin: () => void): Promise<void> {
     this.#mayAsk = true;
-    await turn(begin, this.#settings.guard);
+    await turn(begin, this.#escapes, this.#settings.guard);
     while (this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;
+    if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
+  }
+
+  /** The code may still await a Failure. But it may as well wait for ever for what a bug has kept from happening. */
+  #warnOfRejections(): void {
+    const { id, process, warn } = this.#settings;
+    for (const [promise, reason] of this.#rejections) {
+      if (isOutcome(reason) && outcomeOf(this.#run) === undefined) continue;
+      this.#rejections.delete(promise);
+      const { message, frames = [] } = writeThrown(reason);
+      const text = `nothing has awaited an error of its code: ${message} (${frames[0] ?? this.last})`;
+      warn(`run ${id}: ${text}`, `${process.name} ${text}`);
+    }
   }
 
   /** Runs `work` between this turn and the next, where it may wait for anything. Nothing else reaches the code meanwhile. */
@@ -137,12 +169,15 @@ const immediate: ((run: () => void) => void) | undefined = (globalThis as { setI
 const queueTask = immediate ?? messageTask();
 
 /** Runs `begin` and everything that follows from it. */
-async function turn(begin: () => void, guard?: Guard): Promise<void> {
+async function turn(begin: () => void, escapes: Escapes, guard?: Guard): Promise<void> {
+  let release: (() => void) | undefined;
   const watched = guard !== undefined && immediate !== undefined;
   let failure: { readonly error: unknown } | undefined;
   await new Promise<void>((resolve) => {
     queueTask(() => {
       if (watched) startWatching(guard);
+      if (immediate) release = catchEscapes(escapes);
+      for (const swap of raceSwaps) swap.apply();
       try {
         begin();
       } catch (error) {
@@ -150,6 +185,8 @@ async function turn(begin: () => void, guard?: Guard): Promise<void> {
       }
     });
     queueTask(() => {
+      for (const swap of raceSwaps) swap.undo();
+      release?.();
       const error = watched ? stopWatching() : undefined;
       if (error) failure ??= { error };
       resolve();

@@ -32,6 +32,17 @@ export function writeThrown(thrown: unknown): WrittenError {
   return { message: "an error that cannot be read" };
 }
 
+/** Code can throw anything, such as an object whose getters throw. This gives a value that the SDK can look at. */
+export function readable(thrown: unknown): unknown {
+  try {
+    const { stack, name, errors } = Object(thrown) as Partial<AggregateError>;
+    writeError({ message: `${String(name)} ${String(stack)}`, cause: thrown, errors });
+    return thrown;
+  } catch {
+    return new Error("an error that cannot be read");
+  }
+}
+
 function traceOf(error: object): Trace {
   const { name, message, stack } = error as { readonly [Member in "name" | "message" | "stack"]?: unknown };
   if (typeof stack !== "string") return {};

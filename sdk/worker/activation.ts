@@ -12,9 +12,12 @@ import {
   firstStepOf,
   fits,
   hasFailed,
+  hasThrownBug,
   isBuiltIn,
   isOver,
   leaseStepOf,
+  mayHaveWayOut,
+  moveOf,
   mustStore,
   needsRecord,
   outcomeOf,
@@ -28,7 +31,10 @@ import {
   step,
   takeReady,
   wantsJournals,
+  wreckOf,
   type Commit,
+  type Loss,
+  type Setting,
   type DueStep,
   type OpenStep,
   type Ready,
@@ -40,7 +46,7 @@ import type { Json, StateOut } from "../../protocol/answers.js";
 import { isProcessData, workflowOf } from "../../protocol/format.js";
 import type { Admitted } from "../../protocol/admission.js";
 import { prefixOf } from "../../protocol/names.js";
-import { returnedIn } from "../../protocol/run.js";
+import { returnedIn, type StoredData } from "../../protocol/run.js";
 import type { Labels } from "../../protocol/labels.js";
 import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
@@ -49,6 +55,7 @@ import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, hasTakes } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
+import { dropWayOut, endIfInterrupted, isBreak, storedWreck } from "./broken.js";
 import { pauseIfExhausted } from "./exhaustion.js";
 import { spareForeignChildren } from "./foreign-children.js";
 import type { Arrival, Holder } from "./holder.js";
@@ -80,6 +87,22 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
     );
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
+  const activation = await prepare(state, data, holder, runtime).catch(async (error: unknown) => {
+    if (!isBreak(error)) throw error;
+    const broken = { id: state.ID, error, setting: settingOf(state, holder, runtime) };
+    if (!(await endIfInterrupted(broken, await storedWreck(state, data, holder, runtime), holder, runtime)))
+      throw error;
+  });
+  await activation?.run(skewMs);
+}
+
+/** Undefined if the run is put back before its code gets anything new. */
+async function prepare(
+  state: StateOut,
+  data: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<Activation | void> {
   if (data.gaps) return holder.store(await completeRewind(state, data, holder, runtime));
   const admitted = await admission(state, data, holder, runtime);
   if (admitted === undefined) return;
@@ -90,7 +113,20 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   runtime.shareValues(holder, runner);
   // A run without a version has got one now.
   if (data.version === "") holder.subject = subjectOf(state.ID, runner.run.origin.process.version);
-  return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life, skewMs);
+  return new Activation({ outbox, life, ...admitted }, runner, holder, runtime);
+}
+
+/** What a request needs to know of the cluster and of the state. */
+function settingOf(state: StateOut, holder: Holder, { codecs }: Runtime): Setting {
+  const clusterVersion = holder.client?.clusterVersion ?? firstVersion;
+  return {
+    hasTakes: hasTakes(state, holder),
+    hasDebts: has(clusterVersion, "debts"),
+    hasReferences: has(clusterVersion, "references"),
+    isEncoded: codecs.length > 0,
+    labels: state.Labels ?? (has(clusterVersion, "labels") ? {} : undefined),
+    callback: state.Callback,
+  };
 }
 
 /** Characters of the reason in the error of a lost attempt. */
@@ -105,6 +141,9 @@ function storedOf({ result }: StepEnd): unknown {
 
 class Activation {
   readonly #state: StateOut;
+  /** As it was handed out. */
+  readonly #data: StoredData;
+  readonly #life: string;
   readonly #holder: Holder;
   readonly #runtime: Runtime;
   readonly #coding: Coding;
@@ -122,8 +161,15 @@ class Activation {
   /** As they are stored. Undefined while it is not known that the cluster has labels. */
   #labels: Labels | undefined;
 
-  constructor(admitted: Admitted & { readonly outbox: Outbox }, runner: Runner, holder: Holder, runtime: Runtime) {
+  constructor(
+    admitted: Admitted & { readonly outbox: Outbox; readonly life: string },
+    runner: Runner,
+    holder: Holder,
+    runtime: Runtime,
+  ) {
     this.#state = admitted.state;
+    this.#data = admitted.data;
+    this.#life = admitted.life;
     this.#labels = admitted.state.Labels;
     this.#outbox = admitted.outbox;
     this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => holder.wake());
@@ -134,7 +180,7 @@ class Activation {
     this.#coding = runtime.codingFor(holder, true);
   }
 
-  async run(life: string, skewMs: number): Promise<void> {
+  async run(skewMs: number): Promise<void> {
     const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
     const { Selects, Results, LastDetails } = this.#state;
     const returned = returnedIn(LastDetails);
@@ -143,6 +189,7 @@ class Activation {
     try {
       const results = await readResults(this.#runtime.codingFor(this.#holder), Results);
       await this.#runner.deliver(results, { isRepeated: attempt > 1 || why !== undefined, why });
+      if (mayHaveWayOut(this.#runner.run) && (await this.#dropWayOut())) return;
       for (let hasWorked = false; ;) {
         this.#holder.throwIfAborted();
         for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
@@ -153,12 +200,13 @@ class Activation {
         hasWorked = ready.kind === "work";
         if (ready.kind === "broken") throw leftFor(ready.error, this.#runner.run, this.#state, this.#runtime);
         if (ready.kind === "work") await this.#work(ready.start);
-        else if ((await this.#store(ready.keepsLock)) && !ready.keepsLock) return await this.#leave(life);
+        else if ((await this.#store(ready.keepsLock)) && !ready.keepsLock) return await this.#leave();
       }
     } catch (error) {
       this.#abortSteps();
       this.#runner.close();
       if (isSlctError(error, "lock_error", "not_found")) throw error;
+      if (isBreak(error) && (await this.#endIfInterrupted(error))) return;
       this.#holder.remains = { ...this.#holder.remains, rescue: await this.#rescue(error).catch(() => null) };
       throw error;
     } finally {
@@ -177,14 +225,39 @@ class Activation {
       controller.abort(new SlctError("lock_error", `this worker no longer holds run ${this.#state.ID}`));
   }
 
-  /** To be stored before a process is left: which steps have ended, and which attempts have begun. */
-  async #rescue(error: unknown): Promise<Patch | undefined> {
-    if (this.#begun.size === 0) return undefined;
-    const request = rescueOf(this.#runner.run, {
+  /** @returns whether the run is put back */
+  async #dropWayOut(): Promise<boolean> {
+    const patch = await dropWayOut(this.#state, this.#data, this.#holder, this.#runtime);
+    if (patch === undefined) return false;
+    await this.#holder.store(patch);
+    this.#runner.close();
+    return true;
+  }
+
+  async #endIfInterrupted(error: SlctError): Promise<boolean> {
+    const { run } = this.#runner;
+    const state = this.#state;
+    // A run that does not fit a new version stays in its own.
+    const wreck = moveOf(run)
+      ? await storedWreck(state, this.#data, this.#holder, this.#runtime)
+      : wreckOf(run, this.#lossBy(error));
+    const setting = settingOf({ ...state, ...(this.#labels && { Labels: this.#labels }) }, this.#holder, this.#runtime);
+    return endIfInterrupted({ id: state.ID, error, setting }, wreck, this.#holder, this.#runtime);
+  }
+
+  #lossBy(error: unknown): Loss {
+    return {
       begun: [...this.#begun.values()],
       why: error === stopping ? "its worker has stopped" : shortened(firstLineOf(error), whyLengthMax),
       outgoing: this.#outbox.outgoing(this.#state.ID, () => "waiting"),
-    });
+    };
+  }
+
+  /** To be stored before a process is left: which steps have ended, and which attempts have begun. */
+  async #rescue(error: unknown): Promise<Patch | undefined> {
+    const { run } = this.#runner;
+    if (this.#begun.size === 0 && (!hasThrownBug(run) || run.stored.data.threw)) return undefined;
+    const request = rescueOf(run, this.#lossBy(error));
     // The signal of the holder may have aborted already.
     return (await patchOf(request, { ...this.#coding, options: { timeoutMs: rescueMsMax } })).patch;
   }
@@ -283,17 +356,12 @@ class Activation {
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
     if (wantsJournals(run, this.#labels)) await this.#askForJournals();
     const notices = this.#notices.due(keepsLock);
-    const clusterVersion = this.#holder.client?.clusterVersion ?? firstVersion;
     const commit = commitOf(run, {
+      ...settingOf(this.#state, this.#holder, this.#runtime),
       outgoing,
       keepsLock,
       notices,
-      hasTakes: hasTakes(this.#state, this.#holder),
-      hasDebts: has(clusterVersion, "debts"),
-      hasReferences: has(clusterVersion, "references"),
-      isEncoded: this.#coding.codecs.length > 0,
       labels: this.#labels,
-      callback: this.#state.Callback,
       bound: run.bound,
       atEnd: this.#state.AtEnd,
     });
@@ -402,7 +470,7 @@ class Activation {
     }
   }
 
-  async #leave(life: string): Promise<void> {
+  async #leave(): Promise<void> {
     const { client, subject } = this.#holder;
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
@@ -413,7 +481,7 @@ class Activation {
         hasFailed: hasFailed(run),
         owed: run.owed && { ...run.owed, ...(run.keeps !== "all" && { isFinal: true }) },
       });
-    else this.#runtime.keep(this.#state.ID, this.#runner, life);
+    else this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
     // The SDK's own processes have no inboxes.
     if (outcome && !isBuiltIn(run.origin.process))
       await this.#runtime.unread.report(

@@ -16,7 +16,7 @@ import type { Clock } from "../client/clock.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import type { Coding } from "../values/coding.js";
 import { Failure, SlctError } from "../values/errors.js";
-import { writeThrown } from "../values/frames.js";
+import { readable, writeThrown } from "../values/frames.js";
 import { withGetter } from "../values/getter.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
@@ -99,7 +99,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     }
   };
   try {
-    const key = idempotencyKey(runner.run.data, step);
+    const key = idempotencyKey(runner.run.data, { op: step.keyOp ?? step.op, is: step.is });
     if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
     if (step.aborted) controller.abort(step.aborted);
     const retryAfter = (pause: Duration) => void (next = { After: durationMs(pause) });
@@ -132,7 +132,8 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     const context = withGetter({ attempt, heartbeat, lastDetails, ...more, log }, "signal", () => controller.signal);
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
     return checked(value, step, runner);
-  } catch (thrown) {
+  } catch (caught) {
+    const thrown = readable(caught);
     return { thrown, error: writeThrown(thrown), ...(details !== undefined && { details }), ...(next && { next }) };
   } finally {
     limits.end();

@@ -92,6 +92,7 @@ export async function settingsFor(
     repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
     firstSteps: runtime.experience.firstStepsOf(found.process),
     ...originOf(state, found),
+    ...(!has(client?.clusterVersion ?? firstVersion, "atomicChanges") && !state.Life && { selects: undefined }),
     ...runtime.surroundings,
   };
 }
@@ -121,6 +122,7 @@ export function originOf(
     data,
     vars,
     registered,
+    selects: Selects,
     migrating: isMigrated ? Selects : undefined,
     move: from === undefined ? undefined : { from, isAhead },
     mayHaveBegun: begun,

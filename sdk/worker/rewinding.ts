@@ -2,7 +2,7 @@
  * Completes a rewind with what only the code can tell: which entries stay, and which cancelled children it still waits for.
  */
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
-import { hasNewKeys, withOlderWays, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
+import { hasNewKeys, withOlderWays, withRevivedValues, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
 import type { ResultOut, SelectOut, StateOut } from "../../protocol/answers.js";
 import { readData } from "../../protocol/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
@@ -136,9 +136,9 @@ export async function probe(settings: Settings): Promise<Run> {
     return runner.run;
   };
   const given = settings.data;
-  const owed =
-    given.retried?.isOwed &&
-    withGapsOfCompensations(given, given.journal.some(isOwedMark) ? undefined : await once(given));
+  // Workers up to 0.3 have written no marks. A run that has ended with broken code has not begun its compensations.
+  const lacksMarks = !given.journal.some(isOwedMark) && given.partial === undefined;
+  const owed = given.retried?.isOwed && withGapsOfCompensations(given, lacksMarks ? await once(given) : undefined);
   for (let data = owed?.data ?? given; ;) {
     const probed = await once(data, owed?.mayHaveBegun);
     const shorter = withFittingJournal(probed, data);
@@ -148,5 +148,5 @@ export async function probe(settings: Settings): Promise<Run> {
 }
 
 function withoutGaps(probed: Run, children: Gaps["children"]): RunningData {
-  return withOlderWays(probed, closeGaps(probed, children));
+  return withOlderWays(probed, withRevivedValues(probed, closeGaps(probed, children)));
 }

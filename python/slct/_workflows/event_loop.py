@@ -61,12 +61,15 @@ class _Task(asyncio.Task[T]):
         self.branch = branch
         self.scope = branch.scope
         self.creator = asyncio.current_task()
+        # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
+        self.is_timed_out = False
         super().__init__(code, loop=branch.execution.loop, **options)
 
     def __hash__(self) -> int:
         return self._hash
 
     def cancel(self, msg: Any = None) -> bool:
+        self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(_asyncio_callers(sys._getframe(1)))
         return super().cancel(self.branch.execution.interruption() if msg is None else msg)
 
 

@@ -122,11 +122,11 @@ class Execution:
             del operation.scope.operations[operation.op]
             self.commands.append({"Do": "drop", "Op": operation.op})
 
-    def interrupt(self, operation: Operation) -> None:
+    def interrupt(self, operation: Operation, *, returns_value: bool = False) -> None:
         operation.is_interrupted = True
         self.causes.append(operation.op)
         self.interrupted.append(operation.op)
-        self.commands.append({"Do": "interrupt", "Op": operation.op})
+        self.commands.append({"Do": "interrupt", "Op": operation.op} | ({"Return": True} if returns_value else {}))
 
     def interruption(self) -> Interruption | None:
         """The message for a cancellation that a timer has caused. A retry must repeat that timer too."""

@@ -60,7 +60,9 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             if branch.scope.is_over or operation.scope.is_over:
                 raise
             if cancellation is None and kind != "quick" and operation.event is None:
-                branch.execution.interrupt(operation)
+                # Nothing reads the result of a task that other code has cancelled.
+                returns_value = kind == "select" and not task.is_timed_out and branch is not branch.execution.main
+                branch.execution.interrupt(operation, returns_value=returns_value)
             level, cancellation = max(1, min(level, task.cancelling())), error
     if cancellation is not None:
         # The code has not asked for the cancellation at the end of its scope, and may still defer a compensation.

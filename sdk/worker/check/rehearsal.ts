@@ -21,6 +21,7 @@ import { Runner } from "../../process/runner.js";
 import type { Settings } from "../../process/settings.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
+import { probeWayOut } from "../broken.js";
 import { originOf } from "../opening.js";
 import type { Found } from "../registry.js";
 import { probe } from "../rewinding.js";
@@ -40,6 +41,8 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
   // Its selects are not those of its code.
   if (gaps) return void (await probe(settingsOf(withoutSelects(rehearsal))));
   if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal)))).close();
+  // A worker drops the steps that a corrected bug has executed in a `finally`.
+  if (found.data.threw && (await probeWayOut(settingsOf(rehearsal), state.Results))) return undefined;
   const isRepeated = (state.Attempt ?? 1) > 1;
   let runner = await replayed(isRepeated ? settingsOfRepeated(rehearsal) : settingsOf(rehearsal));
   const left = outcomeOf(runner.run) && !partial ? openWorkOf(runner.run) : undefined;

@@ -115,7 +115,7 @@ export class Script {
 
   #name(scope: Scope, operation: Operation): Named {
     const named = nameOperation(this.run, scope, operation);
-    const mismatch = mismatchOf(this.run, named);
+    const mismatch = mismatchOf(this.run, named, operation);
     if (mismatch) this.#break(mismatch);
     return named;
   }

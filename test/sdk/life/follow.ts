@@ -152,7 +152,5 @@ function update(model: Model, run: Run, shown: RunSummaryOut): void {
 
   const isThrowing = model.isThrowing && run.job.isFragile === true;
   if (isThrowing) run.mayPause = true;
-  const mayBeReplaced = model.slotsOf(run).some(({ limit }) => limit.full === "replace");
-  if (isThrowing && (mayBeReplaced || model.interruptedMs(run) <= model.nowMs)) run.mayStayPaused = true;
   if (model.workers.some((release) => release !== "today")) run.hasMetRelease = true;
 }

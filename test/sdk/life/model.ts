@@ -59,8 +59,8 @@ export interface Run extends Origin {
   isDeleted?: boolean;
   /** An operator has paused it, or it has met throwing code. */
   mayPause?: boolean;
-  /** That has also happened after its interruption, which resumes it only once. */
-  mayStayPaused?: boolean;
+  /** An operator has paused it after its interruption, and so has had the last word. */
+  isHeldByOperator?: boolean;
   /** An operator has paused it while a worker held it. That worker may have stored its start, and died before its step. */
   pausedInLeaseMs?: number;
   /** When its last step was executed. */

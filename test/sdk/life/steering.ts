@@ -42,10 +42,10 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
       run.mayPause = true;
       run.pausedMs = stage.nowMs;
       if (run.status === "running") run.pausedInLeaseMs = stage.nowMs;
-      run.mayStayPaused ||= model.interruptedMs(run) <= stage.nowMs;
+      run.isHeldByOperator ||= model.interruptedMs(run) <= stage.nowMs;
       return void (await stage.ask(client.pauseState(run.id)));
     case "resume":
-      run.mayStayPaused = false;
+      run.isHeldByOperator = false;
       return void (await repair(stage, run, { ...action, verb }));
     case "delete":
       if (!(await stage.ask(client.deleteState(run.id, { force: true })))) return;

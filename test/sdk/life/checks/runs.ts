@@ -47,7 +47,7 @@ function* checkInterrupted(model: Model, run: Run): Iterable<Violation> {
   if (!isCancelled && (!model.isPast(model.interruptedMs(run)) || mayLackDefinition(run))) return;
   const text = `${run.name} is still ${run.status} after its ${isCancelled ? "cancellation" : "timeout"}`;
   if (run.status === "paused") {
-    if (!run.mayStayPaused) yield { rule: "stays paused", run, text };
+    if (!run.isHeldByOperator) yield { rule: "stays paused", run, text };
     return;
   }
   // It waits for its child to hear of the cancellation, and the child has a check of its own.

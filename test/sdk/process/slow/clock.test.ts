@@ -42,7 +42,7 @@ test.for<[string, Code, unknown]>([
   ["after a step", (p) => slowStep(p).then(() => replayed(p)), 10],
   ["in an iteration", (p) => inThirdIteration(p, sleep, replayed), 20],
   ["in an iteration after steps", (p) => inThirdIteration(p, slowStep, replayed), 20],
-  ["after a loop", (p) => inThirdIteration(p, sleep, async () => null).then(() => replayed(p)), 20],
+  ["after a loop", (p) => inThirdIteration(p, sleep, () => Promise.resolve(null)).then(() => replayed(p)), 20],
   ["in a loop within a loop", (p) => inThirdIteration(p, sleep, (p) => inThirdIteration(p, sleep, replayed)), 40],
   [
     "of the outer p in an iteration",

@@ -245,7 +245,7 @@ describe("a run that has ended with a failed compensation", () => {
     started,
     { op: "failed", is: "failed", did: true, t },
     { op: "undo", is: "undo", did: true, t },
-    { op: "1", is: "step refund", error, t, ms: 0 },
+    { op: "1", is: "step refund", error, t, ms: 0, now: t },
     { op: "undo.1", is: "owed", did: error, causes: ["1"], counts: { "": 1 }, t },
   ];
   const result = { error: { message: "no stock; undoing it: bank is down", code: "failed" } };
@@ -355,7 +355,7 @@ test("a loop that has spared the channels of a child continues with a worker of 
   await start("1");
   await shift("today", jobOf("today"));
   expect((await dataOf("job/1")).loops).toEqual({
-    1: { n: 1, carry: "child/1", spared: ["child/1"], childTypes: ["child"], t },
+    1: { n: 1, carry: "child/1", spared: ["child/1"], childTypes: ["child"], t, now: t },
   });
   await cluster.client.tell("job/1", "go", null);
   await shift("0.3.0", jobOf("0.3.0"));
@@ -457,8 +457,8 @@ describe("a run with a large value that has drawn after a reset", () => {
     },
     Journal: [
       { op: "spill", is: "spill", did: true, of: "input", whole: { input } },
-      started,
-      { op: "1", is: "step point", value: null, t, ms: 0, epoch: 1 },
+      { ...started, now: t },
+      { op: "1", is: "step point", value: null, t, ms: 0, epoch: 1, now: t },
     ],
   };
   const result = ["98d81755-3a67-4b19-a9ff-be812513b140", 7, input.length];

@@ -1,0 +1,96 @@
+/**
+ * New code may add cases to a select that the run has reached. An open select is then replaced, and its timers keep their times.
+ * A select that has fired gives the code the same case as before, at its new position.
+ */
+import type { ResultOut } from "../../protocol/answers.js";
+import { readAs } from "../../protocol/format.js";
+import { caseOps, labelOfCase, parseLabel, type CaseShape } from "../../protocol/operation.js";
+import type { CaseBody } from "../../protocol/requests.js";
+import type { JournalEntry } from "../../protocol/run.js";
+import { excludeOlderWorkers } from "./earlier.js";
+import type { OpenSelect } from "./open.js";
+import type { Run } from "./run.js";
+import { moveOf } from "./since.js";
+
+/** A timer is set when its commit is stored, so it is due a little later than the worker has noted. */
+const toleranceMs = 5000;
+
+/** Whether `cases` are those that the run has recorded for the select `op`, and more. Only a new version may begin with that. */
+export function addsCases(run: Run, op: string, cases: readonly CaseBody[]): boolean {
+  if (!run.addsCases && moveOf(run) === undefined) return false;
+  const entry = run.journal.get(op);
+  const fits = entry ? firedHeir(entry, cases) !== undefined : openHeirs(run, op, cases) !== undefined;
+  run.addsCases ||= fits;
+  if (fits && entry) excludeOlderWorkers(run);
+  return fits;
+}
+
+/** The select that replaces the one which the state has. */
+export function withOldTimers(run: Run, open: OpenSelect): void {
+  const heirs = openHeirs(run, open.op, open.cases) ?? [];
+  const old = storedCases(run, open.op);
+  const cases = open.cases.map((one, at) => {
+    const At = one.Op === caseOps.time ? old[heirs.indexOf(at)]?.At : undefined;
+    return At === undefined ? one : { Op: caseOps.time, At };
+  });
+  Object.assign(open, { cases, heirs });
+}
+
+/** The result as the open select of the code knows it. */
+export function resultForCode({ open }: Run, result: ResultOut): ResultOut {
+  const select = open.get(result.Select);
+  const Case = select?.kind === "select" ? select.heirs?.[result.Case] : undefined;
+  return Case === undefined ? result : { ...result, Case };
+}
+
+/** The entry as the open select of the code knows it. */
+export function entryForCode({ open }: Run, entry: JournalEntry): JournalEntry {
+  const select = open.get(entry.op);
+  const heir = select?.kind === "select" && select.is !== entry.is ? firedHeir(entry, select.cases) : undefined;
+  return heir === undefined ? entry : { ...entry, case: heir };
+}
+
+function storedCases({ origin }: Run, op: string) {
+  return origin.selects?.find(({ ID }) => ID === op)?.Cases ?? [];
+}
+
+/** The new position of each case of the open select `op`. */
+function openHeirs(run: Run, op: string, cases: readonly CaseBody[]): number[] | undefined {
+  const old = storedCases(run, op);
+  const heirs = old.map(({ At }, at) => heirOf(old, at, cases, { sinceMs: run.since.get(op), dueMs: At }));
+  const isWhole = heirs.every((heir) => heir !== undefined) && new Set(heirs).size === heirs.length;
+  return isWhole && old.length > 0 && cases.length > old.length ? heirs : undefined;
+}
+
+/** The new position of the case that has fired. */
+function firedHeir(entry: JournalEntry, cases: readonly CaseBody[]): number | undefined {
+  const wait = readAs(entry, "wait");
+  const recorded = parseLabel(entry.is);
+  if (wait === undefined || recorded?.kind !== "select" || cases.length <= recorded.cases.length) return undefined;
+  const old = recorded.cases;
+  const hasAll = old.every((one) => positionsOf(one, cases).length >= positionsOf(one, old).length);
+  return hasAll ? heirOf(old, wait.case, cases, { sinceMs: entry.t, dueMs: wait.firedAt }) : undefined;
+}
+
+/** Cases with the same label keep their order. If a timer has been added, only its time tells the old one from it. */
+function heirOf(
+  old: readonly CaseShape[],
+  at: number,
+  cases: readonly CaseBody[],
+  { sinceMs = NaN, dueMs = NaN }: { readonly sinceMs: number | undefined; readonly dueMs: number | undefined },
+): number | undefined {
+  const one = old[at] as CaseShape;
+  const before = positionsOf(one, old);
+  const now = positionsOf(one, cases);
+  if (one.Op !== caseOps.time || now.length <= before.length) return now[before.indexOf(at)];
+  const alike = now.filter((position) => {
+    const { At, After } = cases[position] as CaseBody;
+    return Math.abs((At === undefined ? sinceMs + Number(After) : Number(At)) - dueMs) <= toleranceMs;
+  });
+  return alike.length === 1 ? alike[0] : undefined;
+}
+
+function positionsOf(one: CaseShape, cases: readonly CaseShape[]): number[] {
+  const label = labelOfCase(one);
+  return cases.flatMap((other, at) => (labelOfCase(other) === label ? at : []));
+}

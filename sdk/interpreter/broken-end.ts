@@ -1,0 +1,103 @@
+/**
+ * Ends a run that is cancelled or has timed out, and whose code is broken. Another pause would last for ever, because a run is
+ * interrupted only once.
+ *
+ * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may have had
+ * something to undo, the run owes that, and a retry with corrected code does it.
+ */
+import type { ResultOut } from "../../protocol/answers.js";
+import { endOf } from "../../protocol/end.js";
+import { factsOf, readAs, writeEndedRun } from "../../protocol/format.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
+import { caseOps } from "../../protocol/operation.js";
+import { marks, startSelect, type JournalEntry, type RunningData, type WrittenError } from "../../protocol/run.js";
+import { shortError } from "../../protocol/shorten.js";
+import { interruptionError } from "../../protocol/start.js";
+import { entryOf } from "./journal.js";
+import { rescuedData, withGiven, type Loss } from "./refusals.js";
+import { requestOf, type Request, type Setting } from "./request.js";
+import { isBuiltIn, type Run } from "./run.js";
+
+/** What is left of a broken run. */
+export interface Wreck {
+  /** Its journal lacks `added`. It may lack more if that is stored apart. */
+  readonly data: RunningData;
+  readonly added: readonly JournalEntry[];
+  /** The results that the state has for it. */
+  readonly results: readonly ResultOut[];
+  /** The IDs of its selects. */
+  readonly selects: readonly string[];
+  readonly mayOwe: boolean;
+}
+
+/** Undefined for an object and its messages, which have their own way to end. */
+export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
+  const { origin, phase, main, stored, unstored } = run;
+  if (isBuiltIn(origin.process) && !origin.process.task) return undefined;
+  const { data, added } = withGiven(run, rescuedData(run, loss));
+  const hasWork = stored.data.journal.some((entry) => readAs(entry, "step", "loop", "effect"));
+  const isUnreplayed = phase.is === "broken" && phase.isInReplay && hasWork;
+  const isCleaningUp = run.hasCleanedUp || main.thread.knowsOfEnd;
+  const mayOwe = !origin.process.task && (run.hasDeferred || isUnreplayed || isCleaningUp);
+  return { data, added, results: unstored.results, selects: [...stored.registered.keys()], mayOwe };
+}
+
+/** Of a run whose code could not begin, for example because the key of a limit or `migrate` has thrown. */
+export function wreckOfStored(data: RunningData, { results, selects }: Pick<Wreck, "results" | "selects">): Wreck {
+  const values = results.filter(({ Op, Ok }) => Op === caseOps.recv && Ok);
+  const hasBegun = factsOf(data).isApart === true || data.journal.some(({ op }) => op !== startSelect);
+  const received = [...(data.received ?? []), ...values];
+  return { data: { ...data, received }, added: [], results, selects, mayOwe: hasBegun && !data.task };
+}
+
+/**
+ * @param cause why the code is broken
+ * @param keepsRun false if the service has refused the end with the run in it
+ * @returns undefined unless the run is interrupted
+ */
+export function brokenEndOf(
+  id: string,
+  wreck: Wreck,
+  { cause, keepsRun, ...setting }: Setting & { readonly cause: WrittenError; readonly keepsRun: boolean },
+): Request | undefined {
+  const { data, results, selects } = wreck;
+  const journal = [...data.journal, ...wreck.added];
+  const fresh = results.find(({ Select }) => Select === cancelSelect);
+  const recorded = journal.find(({ op }) => op === cancelSelect);
+  const entry = recorded ?? (fresh && { ...entryOf(fresh, cancelSelect), kept: true as const });
+  const interruption = readAs(entry, "wait");
+  // The retry of a debt replays the old interruption. It waits for corrected code until it gets one of its own.
+  if (entry === undefined || interruption === undefined || (data.retried?.isOwed && !fresh)) return undefined;
+
+  const hasFailed = journal.some(({ op }) => op === marks.failed);
+  const added = recorded || hasFailed ? wreck.added : [...wreck.added, entry];
+  const owes = wreck.mayOwe || hasFailed || data.retried?.isOwed === true;
+  const status = interruption.case === 0 ? "cancelled" : "failed";
+  const result = { error: { ...interruptionError(data, interruption.case, interruption.data), cause } };
+  const kept = writeEndedRun({
+    ...data,
+    journal: [...data.journal, ...added],
+    partial: { selects: [] },
+    minRelease: "0.5",
+  });
+  const run = status === "failed" && !owes ? { forRetry: kept } : { forTimeline: kept };
+  const owed = owes ? { error: shortError(cause), ...(!keepsRun && { isFinal: true as const }) } : undefined;
+  const answered = new Set(results.map(({ Select }) => Select));
+  const { body, covered } = requestOf(
+    id,
+    {
+      data: endOf(data, { status, result, owed, ...(keepsRun && run) }),
+      mark: owes ? "owed" : status === "cancelled" ? status : undefined,
+      cancel: selects.filter((select) => !answered.has(select)),
+      begun: [],
+      add: [],
+      bound: [],
+      disown: [],
+      effects: [],
+      published: new Map(),
+    },
+    setting,
+  );
+  const Journal = keepsRun ? { Add: added } : { Keep: 0, Add: [] };
+  return { body: factsOf(data).isApart ? { ...body, Journal } : body, covered };
+}

@@ -1,0 +1,101 @@
+/**
+ * A bug that passes through `finally` or `catch` pauses its run only after their steps. Corrected code does not ask for those steps
+ * there, so they must leave the journal, as in a retry.
+ *
+ * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that differs. If the
+ * code then asks for exactly the recorded operations, and ends with that very error, they were the way out of the bug.
+ */
+import { readAs } from "../../protocol/format.js";
+import type { Operation } from "../../protocol/operation.js";
+import type { RunningData } from "../../protocol/run.js";
+import { withDropped } from "./gaps.js";
+import type { Named } from "./open.js";
+import { withGiven } from "./refusals.js";
+import { brokenBy, type Probe, type Run } from "./run.js";
+import type { Scope } from "./scope.js";
+
+/** Whether a probe is worth its replay. To be called when the code has had its journal and the results of the hand-out. */
+export function mayHaveWayOut(run: Run): boolean {
+  const { threw, journal, ended = [] } = run.origin.data;
+  if (!threw) return false;
+  const isUnasked = ended.some(({ op, is }) => run.open.get(op)?.is !== is);
+  const hasLoopBug = journal.some((entry) => readAs(entry, "loop")?.error?.bug);
+  return brokenBy(run)?.code === "journal_mismatch" || isUnasked || hasLoopBug;
+}
+
+/**
+ * Whether the probe throws in place of this operation. The next one then gets its name.
+ * @param recorded the label of what the run has there, if that differs
+ */
+export function throwsInstead(
+  run: Run,
+  scope: Scope,
+  asked: Named & { readonly kind: Operation["kind"] },
+  recorded?: string,
+): boolean {
+  const probe = run.probe as Probe;
+  const { op, is, kind } = asked;
+  const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
+  const { thrown } = probe;
+  if (thrown?.op === op && !thrown.isPassed)
+    thrown.isPassed = thrown.recorded === undefined ? isBranch : thrown.recorded === is;
+  const hidesBranch = !isBranch && thrown === undefined && !run.journal.get(op) && hasEntriesBelow(run, op);
+  const differs = thrown ? thrown.op === op && !thrown.isPassed : recorded !== undefined || hidesBranch;
+  if (!differs) return false;
+  probe.thrown ??= { op, recorded, isPassed: false };
+  scope.count -= 1;
+  return true;
+}
+
+function hasEntriesBelow({ journal, ended, registered }: Run, op: string): boolean {
+  return !registered.has(op) && [...journal.entries, ...ended.values()].some((entry) => entry.op.startsWith(`${op}.`));
+}
+
+/**
+ * @param run a probe whose code has thrown
+ * @param error whether it has thrown the error of {@link throwsInstead}, and the operations whose errors it has thrown
+ * @returns the data without the way out of the bug, or undefined if the run has taken none
+ */
+export function withoutWayOut(
+  run: Run,
+  error: { readonly isOwn: boolean; readonly causes: readonly string[] },
+): RunningData | undefined {
+  const { thrown, turns } = run.probe as Probe;
+  const { data: stored, added } = withGiven(run, run.stored.data);
+  const older = run.older.length > 0 ? run.older : undefined;
+  const data = {
+    ...stored,
+    older,
+    journal: [...stored.journal, ...added],
+    partial: { selects: [] },
+    turn: stored.turn + 1,
+  };
+  if (run.unreplayed) return undefined;
+  if (thrown) {
+    const asked = [...turns.keys()];
+    const first = asked.slice(asked.indexOf(thrown.op)).filter((op) => turns.get(op) === turns.get(thrown.op));
+    return thrown.isPassed && error.isOwn ? without(run, data, followersOf(turns, first)) : undefined;
+  }
+  // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
+  const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);
+  const loop = data.journal[at];
+  const iteration = readAs(loop, "loop")?.failedIteration;
+  if (loop === undefined || iteration?.loops === undefined) return undefined;
+  const journal = data.journal.toSpliced(at, 1, ...iteration.journal);
+  const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
+  const first = [...turns.keys()].filter((op) => turns.get(op) === loop.op);
+  return without(run, { ...data, journal, loops }, followersOf(turns, first));
+}
+
+/** These operations, and all that the code has asked for because of their results. */
+function followersOf(turns: Probe["turns"], first: readonly string[]): ReadonlySet<string> {
+  const all = new Set(first);
+  for (const [op, turn] of turns) if (all.has(turn)) all.add(op);
+  return all;
+}
+
+function without(run: Run, data: RunningData, ops: ReadonlySet<string>): RunningData {
+  const dropped = data.journal.filter(({ op }) => ops.has(op));
+  const journal = data.journal.filter(({ op }) => !ops.has(op));
+  return { ...withDropped(run, data, dropped), journal, minRelease: "0.5" };
+}

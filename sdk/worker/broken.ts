@@ -1,0 +1,111 @@
+/**
+ * The two ways on for a run that a bug has paused. An interruption ends it, and corrected code continues it.
+ */
+import {
+  brokenEndOf,
+  takeDue,
+  withoutWayOut,
+  wreckOfStored,
+  type Setting,
+  type Wreck,
+} from "../interpreter/for-worker.js";
+import type { ResultOut, StateOut } from "../../protocol/answers.js";
+import { readData } from "../../protocol/format.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
+import { inboxChannel, isMessage } from "../../protocol/names.js";
+import { caseOps } from "../../protocol/operation.js";
+import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../protocol/run.js";
+import { Runner } from "../process/runner.js";
+import type { Settings } from "../process/settings.js";
+import { firstLineOf } from "../session/returns.js";
+import type { Patch } from "../session/types.js";
+import { readResults } from "../values/coding.js";
+import { isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
+import { rewritten } from "../values/stored.js";
+import type { Holder } from "./holder.js";
+import { settingsFor } from "./opening.js";
+import { patchOf } from "./patch.js";
+import type { Runtime } from "./runtime.js";
+
+/** Whether this error of the code or of its values would pause the run. */
+export function isBreak(error: unknown): error is SlctError {
+  return isLasting(error) && isSlctError(error, "bug", "journal_mismatch", "not_durable", "too_large");
+}
+
+/** The run as it was handed out. Undefined for an object and its messages. */
+export async function storedWreck(
+  state: StateOut,
+  data: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<Wreck | undefined> {
+  const inbox = inboxChannel(state.ID);
+  if (isMessage(state.ID) || state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => Chan === inbox)))
+    return undefined;
+  const results = await readResults(runtime.codingFor(holder), state.Results);
+  return wreckOfStored(readData(data), { results, selects: state.Selects.map(({ ID }) => ID) });
+}
+
+/** Ends the run if it is cancelled or has timed out. @returns false if it is to be paused */
+export async function endIfInterrupted(
+  { id, error, setting }: { readonly id: string; readonly error: SlctError; readonly setting: Setting },
+  given: Wreck | undefined,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<boolean> {
+  const coding = runtime.codingFor(holder);
+  const cause = { ...writeError(error.cause ?? error), message: firstLineOf(error), code: error.code };
+  for (let wreck = given, keepsRun = true; wreck;) {
+    const request = brokenEndOf(id, wreck, { ...setting, cause, keepsRun });
+    if (request === undefined) return false;
+    try {
+      await holder.end((await patchOf(request, coding)).patch);
+      const { result, failed = false, owed } = request.body.Data as DoneData;
+      runtime.reports.ended(holder.subject, { outcome: result, hasFailed: failed, owed: owed || undefined });
+      return true;
+    } catch (refusal) {
+      if (isSlctError(refusal, "already_resolved"))
+        wreck = withResults(wreck, await readResults(coding, [refusal.details["Result"] as ResultOut]));
+      else if (isLasting(refusal) && keepsRun) keepsRun = false;
+      else throw refusal;
+    }
+  }
+  return false;
+}
+
+function withResults(wreck: Wreck, results: readonly ResultOut[]): Wreck {
+  const values = results.filter(({ Op, Ok }) => Op === caseOps.recv && Ok);
+  const data = { ...wreck.data, received: [...(wreck.data.received ?? []), ...values] };
+  return { ...wreck, data, results: [...wreck.results, ...results] };
+}
+
+/** The put-back that drops what a bug has executed on its way out, if the code has been corrected: see interpreter/way-out.ts. */
+export async function dropWayOut(
+  state: StateOut,
+  stored: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<Patch | undefined> {
+  if (state.Results.some(({ Select }) => Select === cancelSelect)) return undefined;
+  const coding = runtime.codingFor(holder);
+  const settings = await settingsFor(state, stored, holder, runtime);
+  const data = await probeWayOut(settings, await readResults(coding, state.Results));
+  if (data === undefined) return undefined;
+  // Workers ignore the result of a timer that no step waits for.
+  const Add = [{ ID: retrySelect(startSelect, 0), Cases: [{ Op: caseOps.default }] }];
+  return { ...(await rewritten(data, settings.data.journal, coding)), Add };
+}
+
+/** @returns the data without the way out of the bug, if the run has taken one */
+export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
+  const steps = new Map((settings.data.ended ?? []).map(({ op, is }) => [op, { op, is }]));
+  const mayHaveBegun = { steps, next: [] };
+  const runner = await Runner.open({ ...settings, mayHaveBegun, isProbe: true, findsWayOut: true });
+  await settings.log.replay(async () => {
+    await runner.deliver(results);
+    for (let dues = takeDue(runner.run); dues.length > 0; dues = takeDue(runner.run))
+      for (const { step, known } of dues) if (known) await runner.endStep(step.op, known);
+  });
+  runner.close();
+  return runner.thrown && withoutWayOut(runner.run, runner.thrown);
+}

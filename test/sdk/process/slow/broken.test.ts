@@ -1,0 +1,267 @@
+/** A run whose code has a bug: the bug ends no worker, an interruption ends the run, and corrected code continues it. */
+import { beforeEach, describe, expect, test } from "vitest";
+import {
+  activity,
+  channel,
+  encrypted,
+  Failure,
+  implement,
+  workflow,
+  type ProcessContext,
+} from "../../../../sdk/sdk.js";
+import type { StandardSchema } from "../../../../sdk/values/channel.js";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+let ran: string[] = [];
+let keys: string[] = [];
+let warnings: string[] = [];
+let hasBug = true;
+beforeEach(() => {
+  ran = [];
+  keys = [];
+  warnings = [];
+  hasBug = true;
+});
+
+function act(name: string, key: string): string {
+  ran.push(name);
+  keys.push(key);
+  return name;
+}
+const step = (p: ProcessContext, name: string) => p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
+const task = activity<string, string>("tasks", "act");
+function bug(): void {
+  if (hasBug) throw new TypeError("a bug");
+}
+
+async function start(code: Code, options: object = {}, codec: ReturnType<typeof encrypted>[] = []) {
+  const job = workflow("job", { version: 1, ...options }, (p) => code(p as unknown as ProcessContext));
+  const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
+  quietWorker({ workflows: [job], activities, codec, warn: (text) => void warnings.push(text) });
+  const run = await cluster.newClient({ codec }).start(job, null, { id: "1" });
+  await cluster.advance("5s");
+  return run;
+}
+
+describe("an interruption ends a run that a bug has paused", () => {
+  const reading: Code = async (p) => {
+    await step(p, "read");
+    bug();
+    await step(p, "send");
+  };
+
+  test("its timeout fails it, and a retry continues it", async () => {
+    const run = await start(reading, { timeout: "1m" });
+    await cluster.advance("1m");
+    expect(await run.get()).toMatchObject({ Status: "failed", Error: { Code: "timeout", Cause: { Code: "bug" } } });
+    expect((await run.get()).Problem).toBeUndefined();
+    hasBug = false;
+    await run.retry();
+    await cluster.complete(run.result());
+    expect(ran).toEqual(["read", "send"]);
+  });
+
+  test("even if the key of its limit throws", async () => {
+    const run = await start(reading, { concurrency: { limit: 1, key: () => String(bug()) } }).catch(() => undefined);
+    const { id } = run ?? (await cluster.client.start({ name: "job", version: "1" }, null, { id: "1" }));
+    await cluster.advance("5s");
+    expect((await cluster.client.getRun(id)).Status).toBe("paused");
+    await cluster.client.cancel(id);
+    await cluster.advance("5s");
+    expect([(await cluster.client.getRun(id)).Status, ran]).toEqual(["cancelled", []]);
+  });
+
+  const charging =
+    (refund: Code, before: Code = () => Promise.resolve()): Code =>
+    async (p) => {
+      await before(p);
+      await step(p, "charge");
+      p.defer(() => refund(p));
+      bug();
+      await step(p, "ship");
+    };
+  const refund: Code = (p) => step(p, "refund");
+  const long: Code = (p) => p.step("long", () => "x".repeat(3000));
+
+  describe.for([[], [encrypted(new Uint8Array(16))]].map((codec) => ({ codec })))(
+    "with $codec.length codecs",
+    ({ codec }) => {
+      test.for<[string, Code, "cancel" | "timeout"]>([
+        ["a step", charging(refund), "cancel"],
+        ["a step after a timeout", charging(refund), "timeout"],
+        ["an activity", charging((p) => p.call(task, "refund")), "cancel"],
+        [
+          "a step after a timer and a long journal",
+          charging(refund, (p) => long(p).then(() => p.sleep("1s"))),
+          "cancel",
+        ],
+      ])("it owes its compensation, which is %s", async ([, code, how]) => {
+        const run = await start(code, { timeout: "1m" }, codec);
+        await (how === "cancel" ? run.cancel() : cluster.advance("1m"));
+        await cluster.advance("5s");
+        const Status = how === "cancel" ? "cancelled" : "failed";
+        expect(await run.get()).toMatchObject({ Status, Problem: { Code: "owed" } });
+        hasBug = false;
+        await run.retry();
+        await cluster.advance("5s");
+        expect([await run.get(), ran]).toEqual([expect.objectContaining({ Status }), ["charge", "refund"]]);
+        expect((await run.get()).Problem).toBeUndefined();
+      });
+    },
+  );
+
+  test("a retry before the correction keeps the debt", async () => {
+    const run = await start(charging(refund), { timeout: "1m" });
+    await cluster.advance("1m");
+    await run.retry();
+    await cluster.advance("2m");
+    expect(await run.get()).toMatchObject({ Status: "failed", Problem: { Code: "owed" } });
+    hasBug = false;
+    await run.retry();
+    await cluster.advance("5s");
+    expect(ran).toEqual(["charge", "refund"]);
+  });
+
+  test("a reset gives it the signal at which it has broken", async () => {
+    const run = await start(async (p) => {
+      const value = await p.inbox("go");
+      bug();
+      return value;
+    });
+    await cluster.client.tell(run.id, "go", 7);
+    await cluster.advance("5s");
+    await run.cancel();
+    await cluster.advance("5s");
+    hasBug = false;
+    await run.reset("start");
+    expect(await cluster.complete(run.result())).toBe(7);
+  });
+});
+
+describe("a bug that has passed through finally", () => {
+  const locked =
+    (unlock: Code, work: Code = (p) => step(p, "charge")): Code =>
+    async (p) => {
+      await step(p, "lock");
+      try {
+        bug();
+        await work(p);
+      } finally {
+        await unlock(p);
+      }
+    };
+  const unlock: Code = (p) => step(p, "unlock");
+  const inLoop =
+    (body: Code): Code =>
+    (p) =>
+      p.loop(0, async (n, p) => (n === 0 ? 1 : p.done(await body(p))));
+  const closing =
+    (body: Code): Code =>
+    async (p) => {
+      try {
+        await body(p);
+      } finally {
+        await step(p, "close");
+      }
+    };
+
+  test.for<[string, Code, string]>([
+    ["with a step", locked(unlock), "lock unlock charge unlock"],
+    ["with two steps", locked((p) => unlock(p).then(() => step(p, "log"))), "lock unlock log charge unlock log"],
+    ["with an activity", locked((p) => p.call(task, "unlock")), "lock unlock charge unlock"],
+    ["with a scope", locked((p) => p.scope(unlock, { cancel: "ignore" })), "lock unlock charge unlock"],
+    [
+      "before two steps at once",
+      locked(unlock, (p) => Promise.all([step(p, "a"), step(p, "b")])),
+      "lock unlock a b unlock",
+    ],
+    ["in a loop", inLoop(locked(unlock)), "lock unlock charge unlock"],
+    [
+      "in and around a loop",
+      closing(inLoop(locked((p) => unlock(p).then(() => p.sleep("1s"))))),
+      "lock unlock close charge unlock close",
+    ],
+    [
+      "beside a branch, whose step stays",
+      (p) =>
+        Promise.all([
+          p.go(locked((p) => p.sleep("2s").then(() => unlock(p)))),
+          p.sleep("1s").then(() => step(p, "other")),
+        ]),
+      "lock other unlock charge unlock",
+    ],
+  ])("%s is corrected and resumed", async ([, code, steps]) => {
+    const run = await start(code);
+    expect((await run.get()).Problem?.Code).toBe("bug");
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Problem?.Message, ran.join(" ")]).toEqual([undefined, steps]);
+    const owners = new Set(keys.map((key, at) => `${key} ${ran[at]}`));
+    expect([(await run.get()).Status, new Set(keys).size]).toEqual(["completed", owners.size]);
+  });
+
+  test.for<[string, Code]>([
+    ["is before it", (p) => step(p, "new")],
+    ["has its error caught", (p) => step(p, "new").catch(() => null)],
+  ])("does not drop finished work for a new step that %s", async ([, added]) => {
+    const run = await start(async (p) => {
+      if (!hasBug) await added(p);
+      await step(p, "charge");
+      await step(p, "ship");
+      throw new TypeError("a bug");
+    });
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Problem?.Code, ran]).toEqual(["code_changed", ["charge", "ship"]]);
+  });
+});
+
+describe("the worker survives", () => {
+  const whole: StandardSchema<number> = {
+    "~standard": {
+      version: 1,
+      vendor: "test",
+      validate: (value) => (typeof value === "number" ? { value } : { issues: [{ message: "no number" }] }),
+    },
+  };
+
+  test("an invalid signal in a plain function, whose error the code gets when it awaits it", async () => {
+    const run = await start(async (p) => {
+      const paid = (async () => p.inbox(channel("paid", whole)))();
+      await p.sleep("1m");
+      return paid.catch((error: { code: string }) => error.code);
+    });
+    await cluster.client.tell(run.id, "paid", "much");
+    expect(await cluster.complete(run.result())).toBe("invalid_value");
+  });
+
+  test.for([new Failure("declined"), new TypeError("declined")])(
+    "a $name that nothing awaits, and warns of it",
+    async (error) => {
+      const run = await start(async (p) => {
+        void Promise.reject(error);
+        await p.sleep("1s");
+      });
+      await cluster.complete(run.result());
+      expect(warnings.join()).toContain("nothing has awaited an error of its code: declined");
+    },
+  );
+
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const getter = Object.defineProperty(new Error("x"), "cause", { get: bug });
+
+  test.for<[string, Code, string]>([
+    ["a microtask that throws", (p) => Promise.resolve(queueMicrotask(bug)).then(() => p.sleep("1h")), "a bug"],
+    ["a revoked proxy", () => Promise.reject(proxy), "cannot be read"],
+    ["a getter that throws in a loop", (p) => p.loop(0, () => Promise.reject(getter)), "cannot be read"],
+  ])("%s, which pauses its run", async ([, code, text]) => {
+    const run = await start(code);
+    expect((await run.get()).Problem).toMatchObject({ Code: "bug", Message: expect.stringContaining(text) as string });
+  });
+});

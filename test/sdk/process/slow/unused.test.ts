@@ -1,0 +1,251 @@
+/** A signal that a branch or a race has taken is handled once, returns to its inbox, or is named in a warning. */
+import { beforeEach, describe, expect, test } from "vitest";
+import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+let booked: unknown[] = [];
+let keys: string[] = [];
+let warnings: string[] = [];
+let isDown = false;
+beforeEach(() => {
+  booked = [];
+  keys = [];
+  warnings = [];
+  isDown = false;
+});
+
+const book = (p: ProcessContext, value: unknown, attempts = 10) =>
+  p.step(
+    "book",
+    ({ idempotencyKey }) => {
+      keys.push(idempotencyKey);
+      if (isDown) throw new Error("down");
+      booked.push(value);
+    },
+    { retry: { attempts, first: "10m", max: "10m" } },
+  );
+const booking: Code = async (p) => {
+  for (;;) await book(p, await p.inbox("coupon"));
+};
+const twice = (p: ProcessContext, body: Code) => p.loop(0, (n, p) => body(p).then(() => (n === 1 ? p.done() : n + 1)));
+const beside =
+  (branch: Code): Code =>
+  (p) => {
+    void p.go(branch);
+    return p.sleep("1m");
+  };
+
+function deploy(code: Code, cached = 0) {
+  const warn = (text: string) => void warnings.push(text);
+  return quietWorker({ processes: [process("job", { version: 1 }, code)], warn, cached });
+}
+const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
+const tell = (value: unknown, name = "coupon") => cluster.client.tell("job/1", name, value);
+const result = () => cluster.complete(cluster.client.result("job/1"));
+
+/** No worker runs when the values come, nor when the minute is over. */
+async function throughOutage(code: Code, send = () => tell("a").then(() => tell("b"))): Promise<void> {
+  const first = deploy(code);
+  await start();
+  await cluster.advance("10s");
+  await cluster.complete(first.stop());
+  await send();
+  await cluster.advance("2m");
+  deploy(code);
+}
+
+describe("a branch is stopped before its step has begun", () => {
+  const inScope: Code = (p) => p.scope(beside(booking));
+  const loser: Code = (p) => p.select({ work: p.go(booking), late: p.after("1m") });
+  const timed: Code = (p) => p.scope(booking, { timeout: "1m" }).then(null, () => null);
+  const failing: Code = (p) =>
+    p.loop(0, (_, p) => beside(booking)(p).then(() => Promise.reject(new Failure("no")))).then(null, () => null);
+  const again = (code: Code) => (p: ProcessContext) => code(p).then(() => code(p));
+
+  test.for<[string, Code]>([
+    ["by the end of its iteration", (p) => twice(p, beside(booking))],
+    ["by the failure of its iteration", again(failing)],
+    ["by the end of its scope", again(inScope)],
+    ["by a select", again(loser)],
+    ["by a timeout", again(timed)],
+    [
+      "in a scope of its own",
+      (p) =>
+        twice(
+          p,
+          beside((p) =>
+            p
+              .inbox("coupon")
+              .then((one) => p.scope((p) => book(p, one)))
+              .then(() => booking(p)),
+          ),
+        ),
+    ],
+  ])("%s, so the signals are booked once and in order", async ([, code]) => {
+    await throughOutage(code);
+    await result();
+    expect([booked, warnings]).toEqual([["a", "b"], []]);
+  });
+
+  test("and the value of a plain channel returns too", async () => {
+    await cluster.client.makeChannel("jobs", 5);
+    const code: Code = (p) =>
+      twice(
+        p,
+        beside(async (p) => book(p, await p.recv("jobs"))),
+      );
+    await throughOutage(code, () => cluster.client.send("jobs", "a").then(() => undefined));
+    await result();
+    expect(booked).toEqual(["a"]);
+  });
+
+  test("and a receive that waits already gets the signal", async () => {
+    const code: Code = async (p) => {
+      const later = p.go((p) => p.sleep("1s").then(() => p.inbox("coupon")));
+      await inScope(p);
+      return later;
+    };
+    await throughOutage(code, () => tell("a"));
+    expect(await result()).toBe("a");
+  });
+
+  test("by the end of its run, so the signal is unread", async () => {
+    await throughOutage(beside(booking), () => tell("a"));
+    await result();
+    await cluster.advance("1s");
+    expect(warnings).toEqual([expect.stringContaining("1 in inbox coupon")]);
+  });
+
+  test("and a retry lets it go on, so the run does not get the signal twice", async () => {
+    await throughOutage(
+      (p) => p.scope(booking, { timeout: "1m" }),
+      () => tell("a"),
+    );
+    await expect(result()).rejects.toMatchObject({ code: "timeout" });
+    await cluster.client.retry("job/1");
+    await expect(result()).rejects.toMatchObject({ code: "timeout" });
+    expect(booked).toEqual(["a"]);
+  });
+});
+
+describe.for([0, 10])("with %i cached runs, the step of a stopped branch is in its backoff", (cached) => {
+  test("and continues with its key", async () => {
+    isDown = true;
+    deploy((p) => twice(p, beside(booking)), cached);
+    await start();
+    await tell("a");
+    await cluster.advance("30s");
+    isDown = false;
+    await result();
+    expect([booked, keys.length, new Set(keys).size]).toEqual([["a"], 2, 1]);
+  });
+
+  test("and uses up its attempts over the iterations", async () => {
+    isDown = true;
+    const branch: Code = async (p) => book(p, await p.inbox("coupon"), 3);
+    deploy((p) => p.loop(0, (_, p) => beside(branch)(p).then(() => 0)), cached);
+    await start();
+    await tell("a");
+    await expect(result()).rejects.toThrow("down");
+    expect([keys.length, new Set(keys).size]).toEqual([3, 1]);
+  });
+});
+
+test.for<[string, Code, boolean]>([
+  ["waits for a timer", (p) => p.sleep("1h"), true],
+  ["has done a part of its work", (p) => p.step("first", () => (isDown = true)).then(() => book(p, "a")), true],
+  ["has done its work, and sleeps", (p) => book(p, "a").then(() => p.sleep("1h")), false],
+  ["waits for the next signal", (p) => p.inbox("coupon"), false],
+])("a branch that %s keeps its signal", async ([, rest, isWarned]) => {
+  const code: Code = (p) =>
+    p.loop<number, number>(0, async (sum, p) => {
+      await beside(async (p) => {
+        sum += Number(await p.inbox("coupon"));
+        await rest(p);
+      })(p);
+      return p.now() - p.info.startedAt > 100_000 ? p.done(sum) : sum;
+    });
+  deploy(code);
+  await start();
+  await tell(5);
+  expect(await result()).toBe(5);
+  expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isWarned);
+});
+
+describe.for([0, 10])("with %i cached runs, a receive that has lost a race", (cached) => {
+  test("takes no later signal", async () => {
+    deploy(async (p) => {
+      await Promise.race([p.inbox("coupon"), p.sleep("1m")]);
+      await p.sleep("1m");
+      return p.inbox("coupon");
+    }, cached);
+    await start();
+    await cluster.advance("90s");
+    await tell("a");
+    expect([await result(), warnings]).toEqual(["a", []]);
+  });
+
+  test("returns the signal that it has taken at the same time", async () => {
+    await start();
+    for (const value of [0, 1, 2, 3, 4, 5]) await tell(value, value % 2 === 0 ? "even" : "odd");
+    deploy(async (p) => {
+      const seen: unknown[] = [];
+      while (seen.length < 6) seen.push(await Promise.race([p.inbox("even"), p.inbox("odd")]));
+      return seen;
+    }, cached);
+    const seen = (await result()) as number[];
+    expect([seen.filter((n) => n % 2 === 0), seen.filter((n) => n % 2 === 1)]).toEqual([
+      [0, 2, 4],
+      [1, 3, 5],
+    ]);
+  });
+
+  test("waits again if the code uses it again", async () => {
+    deploy(async (p) => {
+      const next = p.inbox("coupon");
+      let ticks = 0;
+      while ((await Promise.race([next, p.sleep("1m")])) === undefined) ticks += 1;
+      await p.sleep("1s");
+      return [ticks, await next];
+    }, cached);
+    await start();
+    await cluster.advance("150s");
+    await tell("a");
+    expect(await result()).toEqual([2, "a"]);
+  });
+
+  test("stays open if other code awaits it", async () => {
+    deploy(async (p) => {
+      const next = p.inbox("coupon");
+      const booking = next.then((value) => book(p, value));
+      await Promise.race([next, p.sleep("1m")]);
+      await booking;
+    }, cached);
+    await start();
+    await cluster.advance("90s");
+    await tell("a");
+    await result();
+    expect(booked).toEqual(["a"]);
+  });
+});
+
+test.for<[string, (p: ProcessContext) => ReturnType<ProcessContext["go"]>, boolean]>([
+  ["The step book", (p) => book(p, "a"), false],
+  ["The step book", (p) => book(p, "a"), true],
+  ["p.go", (p) => p.go((p) => p.sleep("1h")), false],
+  ["p.scope", (p) => p.scope((p) => p.sleep("1h")), true],
+])("%s that has lost a select throws if the code waits for it again", async ([name, begin, isSelected]) => {
+  isDown = true;
+  deploy(async (p) => {
+    const work = begin(p);
+    await p.select({ work, slow: p.after("1s") });
+    await (isSelected ? p.select({ work, slower: p.after("1h") }) : work);
+  });
+  await start();
+  await cluster.advance("5s");
+  const { Problem } = await cluster.client.getRun("job/1");
+  expect(Problem?.Message).toContain(`${name} has lost a select, which has stopped it`);
+});
