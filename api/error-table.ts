@@ -139,7 +139,7 @@ export const problems = {
     status: 409,
     title: "The run has ended",
     meaning: "The run has ended, so you cannot signal, cancel, terminate or resume it.",
-    remedy: "Read its `Status`.",
+    remedy: "The field `Status` says how. After `failed`, retry the run and send again.",
   },
   not_failed: {
     status: 409,

@@ -3,6 +3,7 @@
  * with the token of the client. Each answer is parsed only when the node has the memory for it (memory/room.ts).
  */
 import { randomBytes } from "node:crypto";
+import type { Question } from "../cluster/node.js";
 import type { Json } from "../protocol/answers.js";
 import { SlctError } from "../protocol/errors.js";
 import { FieldReader } from "../protocol/field-reader.js";
@@ -11,7 +12,7 @@ import { invariant } from "../protocol/frozen/invariant.js";
 import { parseKey, type Reference } from "../protocol/large-values.js";
 import { queryText } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
-import type { WorkersOut } from "../protocol/runs.js";
+import type { RunProblemOut, WorkersOut } from "../protocol/runs.js";
 import type { Request, Service } from "../runs/service.js";
 import { lengthOf, type Stream } from "../runs/streams.js";
 import { checkWithin, visibleTo } from "./access/rights.js";
@@ -73,6 +74,7 @@ function serviceOf(asker: Asker, claim: Claim): Service {
     newSeed: () => randomBytes(16).toString("hex"),
     workers: (prefix) => workersOf(whole, prefix),
     fields: (reference, names) => fieldsOf(asker, reference, names),
+    stuck: (id) => inspected<RunProblemOut>(whole, { kind: "stuck", name: id }),
     holder: (id) => holderOf(whole, id),
     streamLength: (id, name, known) => lengthOf(streamOf(whole, id, name), known),
   };
@@ -110,13 +112,18 @@ export function streamOf({ api }: Exchange, id: string, name: string): Stream {
 }
 
 /** Undefined if they are not known, which hides only a problem of a run. */
-async function workersOf({ api, caller }: Exchange, prefix: string): Promise<WorkersOut | undefined> {
+async function workersOf(exchange: Exchange, prefix: string): Promise<WorkersOut | undefined> {
+  const { caller } = exchange;
   // A token for a part of a type is not shown the workers of that type.
   const type = prefix.slice(0, prefix.indexOf("/") + 1 || undefined);
   if (caller && !visibleTo(caller).some((one) => type.startsWith(one))) return undefined;
-  const question = { kind: "workers", name: type, limit: 0, olderMs: 0 } as const;
+  return inspected<WorkersOut>(exchange, { kind: "workers", name: type });
+}
+
+/** Undefined also if the node is too busy for the question. */
+async function inspected<T>({ api }: Exchange, question: Pick<Question, "kind" | "name">): Promise<T | undefined> {
   try {
-    return (await api.node.inspect(question, local)).record as WorkersOut;
+    return (await api.node.inspect({ ...question, limit: 0, olderMs: 0 }, local)).record as T | undefined;
   } catch (error) {
     if (error instanceof SlctError && error.code === "overloaded") return undefined;
     throw error;

@@ -6,7 +6,7 @@ import type { Key, SweepOut } from "../protocol/large-values.js";
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
-import type { QueuesOut, WorkersOut } from "../protocol/runs.js";
+import type { QueuesOut, WorkersOut, RunProblemOut } from "../protocol/runs.js";
 import type { Pulse } from "../protocol/pulse.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
@@ -222,7 +222,7 @@ export interface ChanRecord {
 /** One of the reads of docs/api/inspection.md. */
 export interface Question {
   readonly kind:
-    | ("why" | "history" | "traffic" | "waiters" | "values")
+    | ("why" | "history" | "traffic" | "waiters" | "values" | "stuck")
     | ("findings" | "groups" | "timers" | "limits" | "workers" | "queues");
   /** The state, the channel, or the prefix of a list. */
   readonly name: string;
@@ -238,6 +238,7 @@ export interface Question {
 
 export type Inspection =
   | out.WhyOut
+  | RunProblemOut
   | out.HistoryOut
   | out.TrafficOut
   | out.WaitersOut

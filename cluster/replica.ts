@@ -2,7 +2,9 @@
  * One member of the cluster. It holds the rooms of the node, and is what they and the loop call back: what the API asks for, what
  * other members send, and what follows from each applied entry.
  */
+import { keptFor } from "../protocol/names.js";
 import type { Command } from "../select/command.js";
+import { keys } from "../select/keys.js";
 import type { Machine } from "../select/machine.js";
 import type { AnswerOf } from "../select/outcome.js";
 import { votersOf } from "../raft/configuration.js";
@@ -145,6 +147,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.#metrics.entries.inc();
     for (const effect of applied.effects) {
       if (effect.kind === "granted") this.#metrics.statesHandedOut.inc(effect.handOuts.length);
+      if (effect.kind === "state" && effect.type === "state.deleted") this.#warnOfSignals(effect.id, entry);
       if (effect.kind !== "granted" || !this.callbacks.take(effect)) this.requests.onEffect(effect, { index, nowMs });
     }
     this.requests.inspector.onApplied(entry);
@@ -153,6 +156,13 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
       this.requests.waits.onForgotten(index);
     if (origin.node === this.id && origin.epoch === this.epoch) this.requests.onOutcome(origin.seq, entry);
     this.health.onApplied(nowMs);
+  }
+
+  /** Signals go with their keeper, unless their run has started. Only the node that has proposed the deletion tells of it. */
+  #warnOfSignals(deleted: string, { origin }: AppliedEntry): void {
+    const run = origin.node === this.id && origin.epoch === this.epoch ? keptFor(deleted) : undefined;
+    if (run === undefined || this.store.get(keys.state(run)) !== undefined) return;
+    this.#hooks.logger.warn({ event: "undelivered", run }, `the signals for ${run} are deleted: it has not started`);
   }
 
   onConfiguration(configuration: Configuration, at: { readonly index: number; readonly term: number }): void {

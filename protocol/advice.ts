@@ -37,7 +37,7 @@ export type RepairAdvice = { readonly id: string } & (
 /** So many inboxes get an action, and so many other waits. */
 const waitsMax = 4;
 
-const hints: Readonly<Record<RunProblemOut["Code"], string>> = {
+const hints: Readonly<Partial<Record<RunProblemOut["Code"], string>>> = {
   retrying: "If its last attempt fails too, the step fails, and the run may undo its work.",
   no_worker: "If no worker will come, terminate the run.",
   no_version: "To continue with another version, reset the run to a step, or deploy that version with migrate.",
@@ -51,9 +51,10 @@ const hints: Readonly<Record<RunProblemOut["Code"], string>> = {
 };
 
 export function hintOf({ run }: Situation): string | undefined {
-  if (run?.Problem === undefined) return undefined;
-  if (isExhausted(run.Problem)) return "A resume gives the step all its attempts again, with the same idempotency key.";
-  return hints[run.Problem.Code];
+  const problem = ownProblemOf(run);
+  if (problem === undefined) return undefined;
+  if (isExhausted(problem)) return "A resume gives the step all its attempts again, with the same idempotency key.";
+  return hints[problem.Code];
 }
 
 /** The retry policy of a step has paused the run. */
@@ -61,9 +62,14 @@ function isExhausted({ Code, Op }: RunProblemOut): boolean {
   return Code === "out_of_attempts" && Op !== undefined;
 }
 
+/** What helps a run that is stuck follows from the runs that it waits for. */
+export function ownProblemOf(run: RunOut | undefined): RunProblemOut | undefined {
+  return run?.Problem?.Code === "stuck" ? undefined : run?.Problem;
+}
+
 /** For the problem of the run, or else for that of the first run that blocks it. */
 export function repairsOf(situation: Situation): RepairAdvice[] {
-  const run = situation.run?.Problem ? situation.run : situation.blockers?.[0]?.run;
+  const run = ownProblemOf(situation.run) ? situation.run : situation.blockers?.[0]?.run;
   if (run?.Problem === undefined || objectionToChange(run.ID, "reset") !== undefined) return [];
   const {
     ID: id,
@@ -100,7 +106,8 @@ function remediesOf(situation: Situation): Action[] {
   // If a holder waits at the next limit, more room in this one only moves the run there.
   const limit = isBlocked ? (holder?.Limit ?? run?.Limit) : undefined;
   const atLimit = limit ? forLimit(ID, limit) : [];
-  if (run?.Problem) return [...atLimit, ...forProblem(run, run.Problem, situation)];
+  const problem = ownProblemOf(run);
+  if (run && problem) return [...atLimit, ...forProblem(run, problem, situation)];
   if (atLimit.length > 0) return atLimit;
   const blocker = isBlocked ? blockers?.[0]?.run : undefined;
   return blocker ? forBlocker(blocker) : forStatus(situation);
@@ -141,6 +148,8 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
       return [{ kind: "resume", id, preface: "deploy code that stores less, or raise the limit, then" }];
     case "owed":
       return [canRetry ? { kind: "retry", id, preface: "remove the cause of that failure, then" } : timeline];
+    case "stuck":
+      return [{ kind: "explain", id }];
     case "out_of_attempts":
       return [{ kind: "resume", id, preface: "remove what makes the attempts fail, then" }];
   }

@@ -26,7 +26,7 @@ export function endOf(
     process: run.process,
     version: run.version,
     ...(run.request !== undefined && { request: run.request }),
-    result,
+    result: "error" in result && status !== "completed" && statusIn(result) !== status ? { ...result, status } : result,
     ...(status === "failed" && { failed: true }),
     ...((status === "cancelled" || status === "terminated") && { end: status }),
     ...(forRetry && { run: forRetry }),
@@ -42,6 +42,14 @@ export function endOf(
 export function endStatusOf(result: Completion, isCancelled: boolean): End["status"] {
   if (!("error" in result)) return "completed";
   return isCancelled ? "cancelled" : "failed";
+}
+
+/** How a run has ended, from the value of its result channel. Anybody can close a channel, so that may be any value. */
+export function statusIn(closedWith: unknown): End["status"] | undefined {
+  if (typeof closedWith !== "object" || closedWith === null) return undefined;
+  if (!("error" in closedWith)) return "value" in closedWith ? "completed" : undefined;
+  const { error, status = error?.code } = closedWith as { error?: { code?: unknown } | null; status?: unknown };
+  return status === "cancelled" || status === "terminated" ? status : "failed";
 }
 
 /** What the callers of a run get if it is deleted before its end. */

@@ -3,7 +3,7 @@
  *
  * The result is data. `slct run why` and the console show it, and test/runs/explanation.test.ts tests both with one table.
  */
-import { actionsOf, hintOf, type Action } from "./advice.js";
+import { actionsOf, hintOf, ownProblemOf, type Action } from "./advice.js";
 import type { StateOut } from "./answers.js";
 import type { FindingOut, WhyOut } from "./inspection.js";
 import { typeOf } from "./names.js";
@@ -73,8 +73,10 @@ function statementsOf(situation: Situation): Statement[] {
   const { ID, Status } = subjectOf(situation);
   const about = (topic: Statement["topic"], ...sentences: readonly (Phrase | undefined)[]): Statement[] =>
     sentences.flatMap((sentence) => (sentence ? { topic, sentence } : []));
+  // A circle and a blocker have their own sentences, which say more than the problem `stuck`.
+  const problem = (why?.Circle ?? situation.blockers?.[0]) ? ownProblemOf(run) : run?.Problem;
   const statements = [
-    ...about("problem", run?.Problem && problemPhrase(run.Problem), othersPhrase(situation)),
+    ...about("problem", problem && problemPhrase(problem), othersPhrase(situation)),
     ...about("circle", why?.Circle && circlePhrase(ID, why.Circle, run ? "run" : "state")),
     ...about("status", run && endPhrase(run)),
     ...about("status", ...((run?.Problem ?? run?.EndedAt) === undefined ? statusPhrases(situation) : [])),

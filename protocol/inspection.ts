@@ -71,7 +71,8 @@ export interface LinkOut {
 export interface FindingOut {
   readonly Kind:
     | ("circle" | "orphan" | "full" | "failed")
-    | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying" | "given_back" | "owed");
+    | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying" | "given_back" | "owed")
+    | ("stuck" | "undelivered");
   readonly Since: number;
   /** IDs of states. Of `full`: the first senders. Of `no_worker` and `no_version`: some of the runs of one type. */
   readonly Members: readonly string[];

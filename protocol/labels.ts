@@ -7,6 +7,9 @@ export const markLabel = "slct";
 export const markValues = ["retrying", "cancelled", "terminated", "owed"] as const;
 export type Mark = (typeof markValues)[number];
 
+/** The label of the states that keep the signals for missing runs. */
+export const keeperLabel = `${markLabel}=undelivered`;
+
 export type Labels = { readonly [name: string]: string };
 
 /** Of one state, besides `slct=owed`. Each label adds rows to the search index of every node. */

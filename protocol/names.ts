@@ -94,6 +94,18 @@ export function inboxPrefix(id: string): string {
   return `${id}/~in/`;
 }
 
+const keeperSuffix = "/~signals";
+
+/** The state that owns the inboxes of a run while that run does not exist. */
+export function keeperOf(id: string): string {
+  return id + keeperSuffix;
+}
+
+/** Reverse of {@link keeperOf}. Undefined for other states. */
+export function keptFor(state: string): string | undefined {
+  return state.endsWith(keeperSuffix) ? state.slice(0, -keeperSuffix.length) : undefined;
+}
+
 export function isInboxOf(id: string, chan: string): boolean {
   return chan.startsWith(inboxPrefix(id));
 }

@@ -61,3 +61,12 @@ export type PauseCode = "code_changed" | "bug" | "too_large" | "refused";
 export function pauseReason(code: PauseCode, message: string): string {
   return message.startsWith(bugReason) ? message : `${code}: ${message}`;
 }
+
+/** The reason with which a worker gives an object back, because the sender of its message has newer code. */
+export function unknownHandlerText(id: string, { version, name }: { version: string; name: string }): string {
+  return `${id} in version ${version} has no handler ${name}`;
+}
+
+export function isUnknownHandler(reason: string): boolean {
+  return / in version \S+ has no handler /.test(reason);
+}

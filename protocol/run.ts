@@ -290,7 +290,8 @@ export interface DoneData {
   readonly run?: StoredData & { readonly undone?: true };
   /** The same for the timeline, of a run that cannot be retried. A node that terminates an encoded run cannot decode it. */
   readonly ran?: StoredData;
-  /** Of a terminated run: the values that it had exchanged, and that its code has not got. Their channels have no namespace. */
+  /** Of a terminated run: the values that it had exchanged, and that its code has not got. Their channels have no namespace.
+   * Of another run that keeps no journal: its unread signals, without their values. */
   readonly unread?: readonly ResultOut[];
   /** It may have had more of those. */
   readonly mayLackValues?: true;
@@ -624,7 +625,10 @@ export interface StoredInput {
 export type Raw = true | "outside";
 
 /** How a process ended. Also the value of its result channel, and of every settled promise. */
-export type Completion = Stored | { readonly error: WrittenError };
+export type Completion =
+  | Stored
+  /** A run that has ended has `status` here if the code of its error suggests another one: see `statusIn` in end.ts. */
+  | { readonly error: WrittenError; readonly status?: "failed" | "cancelled" | "terminated" };
 
 /** An error as it is stored in a journal or in the result of a process. */
 export type WrittenError = {
@@ -722,6 +726,9 @@ export function readPlaceName(name: string): string | undefined {
 export function retrySelect(op: string, attempts: number): string {
   return `${op}~${attempts}`;
 }
+
+/** A select that only wakes a run. Workers of all releases ignore the result of a timer that no step waits for. */
+export const wakeSelect = retrySelect(startSelect, 0);
 
 /** Reverse of {@link retrySelect}. Undefined for other IDs. */
 export function readRetrySelect(id: string): { readonly op: string; readonly attempts: number } | undefined {

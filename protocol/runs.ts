@@ -54,6 +54,7 @@ export const problemCodes = [
   "given_back",
   "refused",
   "owed",
+  "stuck",
 ] as const;
 
 /** Why a run does not go on. A run that has ended can only have the problem `owed`. */
@@ -63,7 +64,7 @@ export interface RunProblemOut {
   /** One or two sentences for people. */
   readonly Message: string;
   readonly Since: number;
-  /** The step that is retried or whose result is too large, or the operation at which the code has changed. */
+  /** The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck. */
   readonly Op?: string;
   /** When the next attempt of the step is due. */
   readonly NextAt?: number;
@@ -141,6 +142,8 @@ export interface RunOut extends RunSummaryOut {
   readonly Worker?: string;
   /** How many values each of its streams has. */
   readonly Streams?: { readonly [name: string]: number };
+  /** Of a run that has ended: how many signals of each name it has not read. */
+  readonly Unread?: { readonly [name: string]: number };
   /** Its open steps and waits. */
   readonly Now: readonly RecordOut[];
 }

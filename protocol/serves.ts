@@ -2,6 +2,8 @@
  * What a worker says that it can run, with each poll: the versions of a workflow, or the activities of a queue. It only explains
  * why a run waits. The service hands out runs without looking at it.
  */
+import { typeOf } from "./names.js";
+import type { WorkerOut } from "./runs.js";
 
 /** Characters of the parameter `serves`. */
 export const servesLengthMax = 1024;
@@ -32,6 +34,14 @@ export function isServed(serves: readonly string[], wanted: string): boolean {
 export function isMoved(serves: readonly string[], version: string): boolean {
   const others = serves.filter((one) => one !== version && one !== upTo(version));
   return isServed(others, version);
+}
+
+/** Whether an active one of these workers can move the run `id` from `version` to another one. Undefined: from any. */
+export function wouldMove(workers: readonly WorkerOut[], id: string, version: string | undefined): boolean {
+  const moves = (serves: readonly string[]) =>
+    version === undefined ? serves.some((one) => one.startsWith(migrates)) : isMoved(serves, version);
+  const types = workers.flatMap(({ Active, Types }) => (Active ? Types : []));
+  return types.some(({ Type, Serves = [] }) => Type === typeOf(id) && moves(Serves));
 }
 
 /** Only versions of the same form have an order: 2 and 10, 1.9 and 1.10, or two dates. */

@@ -25,6 +25,7 @@ import { shortened } from "./shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
+import { heldSignals } from "./unread.js";
 import { storedPast, withPast } from "./past.js";
 
 export const valueModes = ["cut", "full", "none"] as const;
@@ -228,7 +229,9 @@ function openOf(seen: Seen, { entries, holder }: Pick<Page, "entries" | "holder"
   if (!isEnd(status)) return open;
   const Status = status === "terminated" ? status : "cancelled";
   return open.map((one) =>
-    one.Status === "completed" ? one : { ...one, Status, EndedAt: state.UpdatedAt, DueAt: undefined },
+    one.Status === "completed" || one.Status === "unread"
+      ? one
+      : { ...one, Status, EndedAt: state.UpdatedAt, DueAt: undefined },
   );
 }
 
@@ -285,7 +288,8 @@ function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
     const isUnread = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
     return [{ ...fired, ...times, ...(isUnread && { Status: "unread" }) }];
   });
-  const received = (run?.received ?? []).flatMap(({ Op, Chan, Data, Select }): Draft[] => {
+  const held = isEnd(seen.status) ? heldSignals(ownId, run, seen.done) : (run?.received ?? []);
+  const received = held.flatMap(({ Op, Chan, Data, Select }): Draft[] => {
     if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];
     const message = openWait(`unread.${Select}`, [{ Op, Chan }], seen);
     return [{ ...message, Status: "unread", ...letterOut(letterOf(Data)) }];

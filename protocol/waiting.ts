@@ -1,12 +1,13 @@
 /**
  * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
  */
-import type { SelectOut } from "./answers.js";
+import type { CaseOut, SelectOut, StateOut } from "./answers.js";
 import type { LimitUseOut, WaitOut } from "./inspection.js";
 import { gateChannel, isOfLimit, readGateId, readQueueChannel, readRuleId } from "./frozen/limits.js";
 import { resultOwner, splitId } from "./frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "./names.js";
-import { isAnswerOf, requestNameIn } from "./names.js";
+import { isAnswerOf, requestNameIn, scheduleName, typeOf } from "./names.js";
+import { caseOps } from "./operation.js";
 import { present } from "./frozen/present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 
@@ -62,6 +63,18 @@ export function inboxesOf(id: string, records: readonly RecordOut[]): { inbox: s
 /** The names of the inboxes in these waits that their channels do not tell. */
 export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
   return records.flatMap(({ Cases = [] }) => Cases.flatMap(({ Inbox }) => Inbox ?? []));
+}
+
+/** Whether the run has a wait that only other runs can end. It spares most reads the search of select/inspect/stuck.ts. */
+export function mayBeStuck({ ID, Status, Selects }: StateOut): boolean {
+  if (Status !== "waiting") return false;
+  if (isMessage(ID) || isSchedule(ID)) return true;
+  const needsRun = ({ Needs, Chan }: CaseOut) => Needs !== undefined || (ownerOf(String(Chan)) ?? ID) !== ID;
+  return Selects.some(({ Cases }) => Cases.some(needsRun) && !Cases.some(({ Op }) => Op === caseOps.time));
+}
+
+export function isSchedule(id: string): boolean {
+  return typeOf(splitId(id).id) === scheduleName;
 }
 
 /** A run is placed exactly if at most so many runs of its priority are ahead of it, or behind it. */

@@ -10,13 +10,13 @@ import { answerChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "
 import { caseOps } from "../protocol/operation.js";
 import { channelPath } from "../protocol/paths.js";
 import type { CaseBody } from "../protocol/requests.js";
-import { isEnvelope, retrySelect, startSelect } from "../protocol/run.js";
+import { isEnvelope, startSelect, wakeSelect } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
-import { isMoved } from "../protocol/serves.js";
+import { wouldMove } from "../protocol/serves.js";
 import type { Seen } from "../protocol/summary.js";
 import { writeChange } from "./change.js";
 import type { Service } from "./service.js";
-import { apart, checkReadable, decode, encode, get, getChannel, seeRun, unless } from "./states.js";
+import { apart, checkReadable, decode, encode, endedForSender, get, getChannel, seeRun, unless } from "./states.js";
 import { stamped, type Message } from "./tell.js";
 
 export interface Asking extends Pick<Message, "letter" | "from" | "requestId"> {
@@ -44,12 +44,12 @@ export async function ask(service: Service, id: string, asking: Asking): Promise
     const first = await selectUntil(service, [...ends, send], endMs, longFingerprint(answers));
     if (first === undefined) throw await notTaken(service, id, name);
     if (first.Error) throw service.error("closed", `${requestChannel(id, name)} is closed.`);
-    if (first.Op === caseOps.recv) return answerOf(service, first, endedText(id, name));
+    if (first.Op === caseOps.recv) return answerOf(service, first, { id, name });
     if (first.At < Math.floor(createdAt))
       throw service.error("ended", `An earlier run with the ID ${id} has taken this request. Use a new request ID.`);
   }
   const result = await selectUntil(service, ends, endMs);
-  if (result) return answerOf(service, result, endedText(id, name));
+  if (result) return answerOf(service, result, { id, name });
 
   await noteTaken(service, id, answers);
   const advice = `Repeat it with the request ID ${requestId} to get the answer.`;
@@ -63,8 +63,7 @@ async function prepare(service: Service, id: string, name: string): Promise<numb
   const { state } = seen;
   checkReadable(service, seen);
   if (await mustMoveFirst(service, seen, requestChannel(id, name))) {
-    // Workers of all releases ignore the result of a timer that no step waits for.
-    const Add = [{ ID: retrySelect(startSelect, 0), Cases: [{ Op: caseOps.default }] }];
+    const Add = [{ ID: wakeSelect, Cases: [{ Op: caseOps.default }] }];
     await writeChange(service, state, { Amend: true, Add }, { ifVersion: state.Version }).catch(
       unless("version_mismatch", "too_many", "forbidden"),
     );
@@ -82,8 +81,7 @@ async function mustMoveFirst(service: Service, { state, run }: Seen, chan: strin
   const prefix = prefixOf(typeOf(state.ID));
   const asked = service.workers?.(prefix) ?? get<WorkersOut>(service, "/workers", { prefix });
   const { Workers = [] } = (await asked.catch(unless("forbidden"))) ?? {};
-  const types = Workers.flatMap(({ Active, Types }) => (Active ? Types : []));
-  return types.some(({ Type, Serves = [] }) => prefixOf(Type) === prefix && isMoved(Serves, run.version));
+  return wouldMove(Workers, state.ID, run.version);
 }
 
 /** Undefined if no case was ready in time. */
@@ -122,8 +120,12 @@ async function notTaken(service: Service, id: string, name: string): Promise<Err
   return service.error("not_ready", `${notTakenText(id, name)} ${why}.`);
 }
 
-async function answerOf(service: Service, { Case, Data }: ResultOut, ended: string): Promise<Answer> {
-  if (Case > 0) throw service.error("ended", ended);
+async function answerOf(
+  service: Service,
+  { Case, Data }: ResultOut,
+  { id, name }: { id: string; name: string },
+): Promise<Answer> {
+  if (Case > 0) throw await endedForSender(service, id, endedText(id, name));
   const answer = await decode(service, Data);
   if (!isEnvelope(answer)) return answerIn(answer);
   throw service.error("encoded", `The run has answered, but the codec ${answer.codec} hides its answer.`, {

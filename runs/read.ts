@@ -1,16 +1,20 @@
 /**
  * Reads one run, and says when a wait for it is over.
  */
-import { prefixOf, typeOf } from "../protocol/names.js";
+import type { ChannelsOut } from "../protocol/answers.js";
+import { inboxName, inboxPrefix, prefixOf, typeOf } from "../protocol/names.js";
+import { pageMax } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import type { RunOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
 import { nowOf, type Page } from "../protocol/timeline.js";
+import { heldSignals } from "../protocol/unread.js";
+import { mayBeStuck } from "../protocol/waiting.js";
 import { withHistory } from "./history.js";
 import { readLimit } from "./place.js";
 import type { Service } from "./service.js";
-import { seeRun, withInput, workersOf } from "./states.js";
+import { get, seeRun, withInput, workersOf } from "./states.js";
 
 /** A wait for a status also ends when the run ends or is paused. */
 export interface Wait {
@@ -34,7 +38,18 @@ export async function runOut(service: Service, found: Seen, values: RunValues = 
   const { summary, holder, limit } = await surveyOf(service, seen);
   const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
   const worker = holder?.worker !== undefined && { Worker: holder.worker };
-  return { ...summary, ...own, ...others, ...(await streamsOf(service, seen)), ...worker, Now };
+  const unread = await unreadOf(service, seen);
+  return { ...summary, ...own, ...others, ...(await streamsOf(service, seen)), ...unread, ...worker, Now };
+}
+
+async function unreadOf(service: Service, { state, ownId, run, done, status }: Seen): Promise<Pick<RunOut, "Unread">> {
+  if (!isEnd(status) || run?.task) return {};
+  const counts = new Map<string, number>();
+  const add = (name: string, count: number) => counts.set(name, (counts.get(name) ?? 0) + count);
+  for (const { Chan } of heldSignals(ownId, run, done)) add(inboxName(ownId, String(Chan), run?.names), 1);
+  const { Channels } = await get<ChannelsOut>(service, "/channel", { prefix: inboxPrefix(state.ID), limit: pageMax });
+  for (const { Chan, Values } of Channels) if (Values > 0) add(inboxName(state.ID, Chan, run?.names), Values);
+  return counts.size > 0 ? { Unread: Object.fromEntries(counts) } : {};
 }
 
 async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<RunOut, "Streams">> {
@@ -55,7 +70,9 @@ export async function surveyOf(
   const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
   const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
   const limit = await readLimit(service, seen);
-  return { summary: { ...summaryOf(seen, workers), ...(limit && { Limit: limit.out }) }, holder, limit };
+  const summary = summaryOf(seen, workers);
+  const Problem = summary.Problem ?? (mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined);
+  return { summary: { ...summary, ...(Problem && { Problem }), ...(limit && { Limit: limit.out }) }, holder, limit };
 }
 
 export function isReached(

@@ -7,7 +7,7 @@ import type { Feature } from "../protocol/frozen/features.js";
 import type { Reference } from "../protocol/large-values.js";
 import type { Query } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
-import type { WorkersOut } from "../protocol/runs.js";
+import type { RunProblemOut, WorkersOut } from "../protocol/runs.js";
 import type { JournalIndex } from "../protocol/timeline.js";
 
 export interface Request {
@@ -64,6 +64,8 @@ export interface Service {
   workers?(prefix: string): Promise<WorkersOut | undefined>;
   /** Only a node has it. Reads a large value as protocol/field-reader.ts does. Undefined if it cannot. */
   fields?(reference: Reference, names: readonly string[]): Promise<Json | undefined>;
+  /** Only a node follows the waits of a run to other runs. Undefined: it is not stuck. */
+  stuck?(id: string): Promise<RunProblemOut | undefined>;
   /** Only a node knows who holds a state. Undefined: nobody does. */
   holder?(id: string): Promise<Holder | undefined>;
   /**

@@ -20,6 +20,7 @@ import {
   create,
   encode,
   endedError,
+  endedForSender,
   getChannel,
   hasEnded,
   holdMs,
@@ -214,7 +215,7 @@ async function makeWay(service: Service, { run: { id }, inbox, ifEnded }: StartA
   const seen = await seeState(plain, state);
   if (seen === undefined) throw taken(service, id, "is not a run");
   if (hasEnded(seen)) {
-    if (ifEnded !== "restart") throw service.error("ended", `${id} has ended.`);
+    if (ifEnded !== "restart") throw await endedForSender(service, id);
     await forgetInSteps(plain, id);
   } else if (isFull) throw service.error("too_many", `${inboxChannel(id, inbox)} has ${lettersMax} unread signals.`);
   else await makeInbox(service, id, inbox);

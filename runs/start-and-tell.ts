@@ -4,19 +4,18 @@
  * Why no message is lost or stored twice: docs/decisions/040-start-and-tell.md.
  */
 import type { PutAnswerOut, ResultOut } from "../protocol/answers.js";
-import { replyKeyIn } from "../protocol/ask.js";
-import { inboxChannel, inboxPrefix, isInboxOf } from "../protocol/names.js";
-import { caseOps } from "../protocol/operation.js";
+import { inboxChannel, inboxPrefix } from "../protocol/names.js";
 import { statePath } from "../protocol/paths.js";
 import { lettersMax } from "../protocol/run.js";
 import { firstState } from "../protocol/start.js";
 import { see, type Seen } from "../protocol/summary.js";
+import { signalsIn } from "../protocol/unread.js";
 import { requestIdFor } from "./change.js";
 import { replacing } from "./restart.js";
 import type { Service } from "./service.js";
 import { startAndTellInRounds } from "./several-requests.js";
 import { taken } from "./start.js";
-import { encode, hasEnded, seeState, stateOf, unless } from "./states.js";
+import { encode, endedForSender, hasEnded, seeState, stateOf, unless } from "./states.js";
 import { stamped, type StartAndTell } from "./tell.js";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
@@ -33,7 +32,7 @@ export async function startAndTell(service: Service, call: StartAndTell): Promis
     const ended = await endedRun(service, id);
     const answer = await send(service, call, call.ifEnded && ended).catch(unless("ended", "version_mismatch"));
     if (answer) return answer.Created === true;
-    if (call.ifEnded !== "restart") throw service.error("ended", `${id} has ended.`);
+    if (call.ifEnded !== "restart") throw await endedForSender(service, id);
   }
   throw service.error("busy", `Others keep changing ${id}.`);
 }
@@ -66,8 +65,5 @@ async function send(service: Service, call: StartAndTell, replaced: Seen | undef
 
 /** Signals that had left their inboxes when the run failed, and that its code did not get. */
 function unreadIn({ status, run, ownId }: Seen): ResultOut[] {
-  const received = (status === "failed" && run?.received) || [];
-  return received.filter(
-    ({ Op, Chan, Data }) => Op === caseOps.recv && isInboxOf(ownId, String(Chan)) && !replyKeyIn(Data),
-  );
+  return status === "failed" ? signalsIn(ownId, run?.received) : [];
 }

@@ -9,7 +9,7 @@ import type { PatchBody } from "../protocol/requests.js";
 import { isEnvelope, type JournalEntry } from "../protocol/run.js";
 import type { WorkerOut } from "../protocol/runs.js";
 import { inputKey, valueIn } from "../protocol/spill.js";
-import { see, type Seen } from "../protocol/summary.js";
+import { isEnd, see, type Seen } from "../protocol/summary.js";
 import type { Request, Service } from "./service.js";
 import { channelPath, pageMax, statePath } from "../protocol/paths.js";
 
@@ -143,7 +143,17 @@ export function hasEnded({ done, state }: Seen): boolean {
 }
 
 export function endedError(service: Service, { state, status }: Seen): Error {
-  return service.error("ended", `${state.ID} has ended: it is ${status}.`);
+  return service.error("ended", `${state.ID} has ended: it is ${status}.`, { Status: status });
+}
+
+/** The error for the sender of a signal or a request. It has no `Status` if the run is gone or open again. */
+export async function endedForSender(service: Service, id: string, message = `${id} has ended.`): Promise<Error> {
+  const state = await stateOf(service, id).catch(unless("forbidden"));
+  // The sender needs no codec for the data of the run.
+  const status = state && see(state)?.status;
+  if (status === undefined || !isEnd(status)) return service.error("ended", message);
+  const advice = status === "failed" ? " It has failed, and can continue after a retry." : "";
+  return service.error("ended", message + advice, { Status: status });
 }
 
 /** @param state that with this ID, if there is one */

@@ -10,7 +10,7 @@ import { lettersMax, type Letter } from "../protocol/run.js";
 import type { NewRun } from "../protocol/start.js";
 import { see } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { encode, noRun, stateOf, unless } from "./states.js";
+import { encode, endedForSender, noRun, stateOf, unless } from "./states.js";
 import { channelPath } from "../protocol/paths.js";
 
 export interface Message {
@@ -63,7 +63,7 @@ export async function tell(service: Service, id: string, message: Message): Prom
     answer = await offer();
   }
   if (answer === undefined) throw service.error("too_many", `${Chan} has ${lettersMax} unread signals.`);
-  if (answer.Case === 0) throw service.error("ended", `${id} has ended.`);
+  if (answer.Case === 0) throw await endedForSender(service, id);
   if (answer.Error) throw service.error("closed", `${Chan} is closed.`);
 }
 

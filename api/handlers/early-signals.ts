@@ -8,20 +8,23 @@
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import { has } from "../../protocol/frozen/features.js";
-import { inboxPrefix, isInboxOf } from "../../protocol/names.js";
+import { keeperLabel } from "../../protocol/labels.js";
+import { inboxPrefix, isInboxOf, keeperOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
-import { local } from "../exchange.js";
+import { rawOf } from "../../select/json.js";
+import { local, type Api } from "../exchange.js";
 
 /** The lease in which the retention time of a keeper begins again. */
 const renewMs = 10_000;
 
 /** Call it after the command was applied. */
-export async function ownEarlySignals(node: Node, command: PutCommand | PatchCommand): Promise<void> {
+export async function ownEarlySignals(api: Api, command: PutCommand | PatchCommand): Promise<void> {
+  const { node } = api;
   if (!has(node.clusterVersion, "owners")) return;
   try {
     for (const one of command.make ?? [])
-      if (one.owner && isInboxOf(one.owner, one.chan)) await keep(node, one, one.owner);
+      if (one.owner && isInboxOf(one.owner, one.chan)) await keep(api, one, one.owner);
     for (const id of startedBy(command)) await takeOver(node, id);
   } catch (error) {
     if (!(error instanceof SlctError)) throw error;
@@ -41,22 +44,22 @@ function startedBy(command: PutCommand | PatchCommand): string[] {
   return [...created, ...(command.spawn ?? [])].flatMap(({ id, own }) => (own ? id : []));
 }
 
-function keeperOf(id: string): string {
-  return `${id}/~signals`;
-}
-
 async function exists(node: Node, id: string): Promise<boolean> {
   return (await node.state(id, local)).record !== undefined;
 }
 
-async function keep(node: Node, make: MakeSpec, id: string): Promise<void> {
+async function keep({ node, logger }: Api, make: MakeSpec, id: string): Promise<void> {
   const { owners = [] } = (await node.chan(make.chan, local)).record?.chan ?? {};
   if (owners.some(({ state }) => state === id)) return;
   // The write has started the run too.
   if (await exists(node, id)) return void (await node.submit({ kind: "make", ...make }));
   const keeper = keeperOf(id);
   if (await exists(node, keeper)) await renew(node, keeper);
-  else await node.submit({ kind: "put", id: keeper, digest: "", selects: [] });
+  else {
+    const vars = rawOf({ chan: make.chan });
+    await node.submit({ kind: "put", id: keeper, digest: "", selects: [], labels: [keeperLabel], vars });
+    logger.warn({ event: "undelivered", run: id }, `a signal waits for the run ${id}, which does not exist`);
+  }
   await node.submit({ kind: "make", ...make, owner: keeper });
   if (await exists(node, id)) await takeOver(node, id);
 }

@@ -26,6 +26,7 @@ import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { parseCases, parseMakes, valueData } from "../wire/parts.js";
 import { resultChunks } from "../wire/answers.js";
+import { wakeForSignal } from "./sleeping-runs.js";
 
 interface PlainSelect {
   /** Scope of its Request-Id: other routes and channels may use the same one. */
@@ -91,6 +92,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
         });
   const { answer } = accepted(committed);
   if (answer.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
+  if (answer.result.op === "send" && answer.result.chan) await wakeForSignal(api.node, answer.result.chan);
   const reply = () => chunks(200, resultChunks(answer.result), committed.index);
   // A channel that is closed gives its value to all who wait.
   return (answer.result.data?.length ?? 0) < largeBytesMin ? reply() : api.memory.records.run(reply);

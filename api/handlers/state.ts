@@ -26,6 +26,7 @@ import {
   type Reply,
 } from "../exchange.js";
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
+import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
 import { translated } from "../earlier-limits.js";
 import { checkFeature, checkNewFields } from "../features.js";
@@ -82,7 +83,8 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Prom
       })
     : await submit(exchange, command);
   const reply = putReply(command, accepted(committed), committed.index);
-  await ownEarlySignals(api.node, command);
+  await ownEarlySignals(api, command);
+  for (const chan of signalledBy(command)) await wakeForSignal(api.node, chan);
   return reply;
 }
 

@@ -834,6 +834,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               "retrying",
               "given_back",
               "owed",
+              "stuck",
+              "undelivered",
             ],
           },
           Since: { type: "integer" },
@@ -876,6 +878,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               "given_back",
               "refused",
               "owed",
+              "stuck",
             ],
           },
           Ended: {
@@ -1142,6 +1145,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 "retrying",
                 "given_back",
                 "owed",
+                "stuck",
+                "undelivered",
               ],
             },
             Since: { type: "integer" },
@@ -1184,6 +1189,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 "given_back",
                 "refused",
                 "owed",
+                "stuck",
               ],
             },
             Ended: {
@@ -1431,13 +1437,14 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               "given_back",
               "refused",
               "owed",
+              "stuck",
             ],
           },
           Message: { description: "One or two sentences for people.", type: "string" },
           Since: { type: "integer" },
           Op: {
             description:
-              "The step that is retried or whose result is too large, or the operation at which the code has changed.",
+              "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
             type: "string",
           },
           NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
@@ -1460,6 +1467,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Worker: { description: "The worker that has it now.", type: "string" },
       Streams: {
         description: "How many values each of its streams has.",
+        type: "object",
+        additionalProperties: { type: "integer" },
+      },
+      Unread: {
+        description: "Of a run that has ended: how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
       },
@@ -1669,6 +1681,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           "given_back",
           "refused",
           "owed",
+          "stuck",
         ],
       },
       Limit: {
@@ -1732,13 +1745,14 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                     "given_back",
                     "refused",
                     "owed",
+                    "stuck",
                   ],
                 },
                 Message: { description: "One or two sentences for people.", type: "string" },
                 Since: { type: "integer" },
                 Op: {
                   description:
-                    "The step that is retried or whose result is too large, or the operation at which the code has changed.",
+                    "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
                   type: "string",
                 },
                 NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
@@ -2348,13 +2362,14 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               "given_back",
               "refused",
               "owed",
+              "stuck",
             ],
           },
           Message: { description: "One or two sentences for people.", type: "string" },
           Since: { type: "integer" },
           Op: {
             description:
-              "The step that is retried or whose result is too large, or the operation at which the code has changed.",
+              "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
             type: "string",
           },
           NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
@@ -2377,6 +2392,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Worker: { description: "The worker that has it now.", type: "string" },
       Streams: {
         description: "How many values each of its streams has.",
+        type: "object",
+        additionalProperties: { type: "integer" },
+      },
+      Unread: {
+        description: "Of a run that has ended: how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
       },

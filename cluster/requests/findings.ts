@@ -3,24 +3,27 @@
  * select/inspect/ decides what each record is.
  */
 import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
-import { markLabel } from "../../protocol/labels.js";
+import { keeperLabel, markLabel } from "../../protocol/labels.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { findInChan, findInState, type Survey } from "../../select/inspect/findings.js";
-import { awaitsRetry, lacksOf, owingOf, retryingOf } from "../../select/inspect/problems.js";
+import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf } from "../../select/inspect/problems.js";
+import { undeliveredOf } from "../../select/inspect/signals.js";
 import { typeFor } from "../../select/inspect/workers.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
 import { examinedMax, type Pacer } from "./pacer.js";
 import { countTypes, search, searchFull, type Readable } from "./search.js";
+import { findStuck } from "./stuck.js";
 
-/** The lists in the order of the cursor, where nodes of 0.2.0 have the first four, and those of 0.3.0 six. */
-const lists = ["failed", "paused", "full", "waiting", "retrying", "types", "owed"] as const;
+/** The lists in the order of the cursor, where nodes of 0.2.0 have the first four, and those of 0.3.0 six, and those of 0.4.0 seven. */
+const lists = ["failed", "paused", "full", "waiting", "retrying", "types", "owed", "undelivered"] as const;
 /** The most urgent first. `types`: those with runs that wait for a worker. */
 const byUrgency = [
   "types",
   "owed",
   "paused",
   "retrying",
+  "undelivered",
   "failed",
   "full",
   "waiting",
@@ -87,6 +90,8 @@ export class Findings {
     switch (list) {
       case "owed":
         return states({ labels: [owed] }, (state) => Promise.resolve(owingOf(reader, state)));
+      case "undelivered":
+        return states({ labels: [keeperLabel] }, (state) => Promise.resolve(undeliveredOf(reader, state, survey)));
       case "failed":
         return states({ status: list, order: "newest" }, (state) =>
           state.labels?.includes(owed) ? Promise.resolve(undefined) : inState(state),
@@ -100,7 +105,8 @@ export class Findings {
         return states({ status: list, order: "oldest" }, async (state) => {
           // Workers up to 0.2 set no label, and a run may have no room for it.
           const lacksLabel = awaitsRetry(state) && !state.labels?.includes(retrying);
-          return (await inState(state)) ?? (lacksLabel ? retryingOf(reader, state, survey) : undefined);
+          const found = (await inState(state)) ?? (lacksLabel ? retryingOf(reader, state, survey) : undefined);
+          return found ?? this.#stuck(state);
         });
       case "full":
         return pacer.page<Chan>(
@@ -110,6 +116,14 @@ export class Findings {
       case "types":
         return this.#types(cursor);
     }
+  }
+
+  /** The first member of a circle has reported it. */
+  async #stuck(state: State): Promise<FindingOut | undefined> {
+    const { nowMs, olderMs } = this.#query;
+    const isInCircle = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));
+    const problem = isInCircle ? undefined : await findStuck(this.#store, this.#pacer, { state, nowMs });
+    return problem && nowMs - problem.Since >= olderMs ? findingOf(problem, state.id) : undefined;
   }
 
   async #types(cursor: string | undefined): Promise<string | null> {

@@ -31,6 +31,7 @@ import { examinedMax, Pacer } from "./pacer.js";
 import { Roster } from "./roster.js";
 import { scan } from "./scan.js";
 import { search, type Readable } from "./search.js";
+import { findStuck } from "./stuck.js";
 
 /** Questions that are answered at the same time. */
 const runningMax = 64;
@@ -81,8 +82,8 @@ export class Inspector {
     if (record === undefined) return { index };
     const reading = { index, record };
     const untilMs = beganMs + Math.min(reuseMsMax, (this.#time.nowMs() - beganMs) * reuseFactor);
-    // The list of workers is in memory anyway, and changes without any entry.
-    if (stale && question.kind !== "workers") this.#kept.set(key, { reading, untilMs });
+    // The list of workers is in memory anyway, and changes without any entry. A problem must fit the run that is read with it.
+    if (stale && question.kind !== "workers" && question.kind !== "stuck") this.#kept.set(key, { reading, untilMs });
     for (const oldest of this.#kept.keys()) if (this.#kept.size > keptMax) this.#kept.delete(oldest);
     return reading;
   }
@@ -95,6 +96,10 @@ export class Inspector {
       case "why": {
         const state = reader.state(name);
         return state && this.#withPlaces(reader, state, await pacer.run(whyOf(reader, state)));
+      }
+      case "stuck": {
+        const state = reader.state(name);
+        return state && findStuck(this.#store, pacer, { state, nowMs: this.#nowMs() });
       }
       case "history": {
         const state = reader.state(name);

@@ -12,4 +12,5 @@ export const problemLabels: Readonly<Record<RunProblemOut["Code"], string>> = {
   refused: "Commit refused",
   owed: "Compensation failed",
   out_of_attempts: "Out of attempts",
+  stuck: "Stuck",
 };

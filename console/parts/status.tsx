@@ -42,10 +42,11 @@ export function brief(finding: FindingOut) {
     orphan: "No partner",
     full: "Nobody receives",
     failed: "Failed",
+    undelivered: "Undelivered",
   };
   return (
     <span class="flag bad">
-      <Icon of={glyphOf(finding)} /> {isAboutWait(Kind) || Kind === "failed" ? texts[Kind] : problemLabels[Kind]}
+      <Icon of={glyphOf(finding)} /> {{ ...problemLabels, ...texts }[Kind]}
     </span>
   );
 }

@@ -144,10 +144,13 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
         text: Problem ? `${processes("is", "are")} paused.` : `${processes("has", "have")} failed.`,
         line: some,
       };
+    case "undelivered":
+      return { text: "Signals wait for a run that does not exist.", line: some };
     case "owed":
       return { text: `${processes("has", "have")} a failed compensation.`, line: some };
     case "code_changed":
     case "given_back":
+    case "stuck":
       return { text: `${processes("does", "do")} not go on.`, line: some };
     case "too_large":
       return { text: `${processes("is", "are")} paused.`, line: some };

@@ -68,10 +68,10 @@ class Record:
 
 @dataclass(frozen=True)
 class RunInfo:
-    """A run at one moment. `client.list` leaves out `input`, `output`, `vars` and `now`.
+    """A run at one moment. `client.list` leaves out `input`, `output`, `vars`, `now` and `unread`.
 
     `now` has the steps and waits that are open. `code_version` is the version of the workflow, and `version` grows with
-    each change of the run.
+    each change of the run. `unread` counts the signals of each name that the run had not read at its end.
     """
 
     id: str
@@ -97,6 +97,7 @@ class RunInfo:
     problem: Problem | None = None
     paused_reason: str | None = None
     codec: str | None = None
+    unread: Mapping[str, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

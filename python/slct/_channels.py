@@ -24,7 +24,8 @@ def select(namespace: Namespace, choice: Literal["random", "order"] = "random", 
     if any(case.op == "take" for case in cases.values()):
         result = yield from select_as_holder(namespace, list(cases.values()), body(0))
     else:
-        result = (yield Request("POST", "/select", body=body, wait=math.inf)).body
+        receives = {one["Chan"]: at for at, one in enumerate(body(0)["Cases"]) if one["Op"] == "recv" and "Chan" in one}
+        result = (yield Request("POST", "/select", body=body, wait=math.inf, receives=receives)).body
     tag = list(cases)[result["Case"]]
     received = read_result(cases[tag], result)
     return Selected(tag, received.value, received.ok)
@@ -41,7 +42,8 @@ def send(
 
 def recv(namespace: Namespace, chan: str, returns: Any = Any, *, timeout: Duration | None = None) -> Call[Received]:
     """Waits for a value, and converts it to the type `returns`. Raises `not_ready` after `timeout`."""
-    answer = yield Request("POST", namespace.path("channel", chan, "recv"), wait=seconds(timeout))
+    path = namespace.path("channel", chan, "recv")
+    answer = yield Request("POST", path, wait=seconds(timeout), receives={namespace.whole(chan): 0})
     return read_result(_cases.recv(chan, returns), answer.body)
 
 

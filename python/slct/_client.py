@@ -5,6 +5,7 @@ import functools
 import inspect
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, overload
@@ -12,7 +13,8 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec,
 from . import _background, _changes, _channels, _runs, _takes
 from ._answers import RetryPlan
 from ._errors import SlctError
-from ._request import Answer, Call, Duration, Namespace, drive, resume, seconds
+from ._receives import Receive, Receives
+from ._request import Answer, Call, Duration, Namespace, Request, drive, resume, seconds
 from ._runs import ASK_SECONDS, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
@@ -85,6 +87,33 @@ class BaseClient:
         self._namespace = Namespace(settings.namespace and f"{settings.namespace}:")
         self._verify = verify
         self._transport = Transport(settings, seconds(retry_for))
+        self._receives_by_pid: dict[int, Receives] = {}
+
+    @property
+    def _receives(self) -> Receives:
+        """A child of `fork` must not get the values that its parent has kept."""
+        if (pid := os.getpid()) not in self._receives_by_pid:
+            self._receives_by_pid.setdefault(pid, Receives(self._transport.send))
+        return self._receives_by_pid[pid]
+
+    @contextmanager
+    def _sending(self, request: Request) -> Iterator[Coroutine[Any, Any, Answer]]:
+        """Yields the coroutine that sends the request. A value that it takes for a cancelled caller is saved."""
+        if not request.receives:
+            yield self._transport.send(request)
+            return
+        receive = Receive(request)
+        try:
+            yield self._receives.receive(receive)
+        except SlctError:
+            raise
+        except BaseException:
+            self._receives.abandon(receive)
+            raise
+
+    async def _close(self) -> None:
+        await self._receives.close()
+        await self._transport.close()
 
     def __repr__(self) -> str:
         settings = self._transport.settings
@@ -194,7 +223,7 @@ class Client(BaseClient):
 
     def close(self) -> None:
         """Closes the idle connections."""
-        _background.run(self._transport.close())
+        _background.run(self._close())
 
     def __enter__(self) -> "Client":
         return self
@@ -211,7 +240,8 @@ class Client(BaseClient):
             except StopIteration as end:
                 return end.value  # type: ignore[no-any-return]
             try:
-                answer = _background.run(self._transport.send(request))
+                with self._sending(request) as sending:
+                    answer = _background.run(sending)
             except SlctError as error:
                 answer = error
 
@@ -425,7 +455,7 @@ class AsyncClient(BaseClient):
 
     async def aclose(self) -> None:
         """Closes the idle connections."""
-        await asyncio.wrap_future(_background.submit(self._transport.close()))
+        await asyncio.wrap_future(_background.submit(self._close()))
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -435,7 +465,11 @@ class AsyncClient(BaseClient):
 
     async def _drive(self, call: Call[T]) -> T:
         refuse_in_workflow("a client")
-        return await drive(call, lambda request: asyncio.wrap_future(_background.submit(self._transport.send(request))))
+        return await drive(call, self._send)
+
+    async def _send(self, request: Request) -> Answer:
+        with self._sending(request) as sending:
+            return await asyncio.wrap_future(_background.submit(sending))
 
 
 @dataclass(frozen=True)

@@ -42,6 +42,8 @@ class Request:
     is_download: bool = False
     # The seconds that each attempt gets on top, for the size of an upload or a download.
     transfer: float = 0
+    # The positions of its cases that receive, by their channels.
+    receives: Mapping[str, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

@@ -225,6 +225,49 @@ def test_a_cancelled_receive_stops_waiting(cluster, client, name):
     wait_for(lambda: client.get_channel(name).receivers == 0, 10)
 
 
+@pytest.mark.parametrize("is_select", [False, True])
+def test_cancelled_receives_lose_no_value_and_keep_the_order(cluster, client, name, is_select):
+    client.make_channel(name, 100)
+    for value in range(40):
+        client.send(name, value)
+
+    async def receive_impatiently():
+        own, values, timeout = slct.AsyncClient(cluster.endpoints, namespace="test"), [], 0.0
+        while len(values) < 40:
+            call = asyncio.create_task(own.select(got=slct.recv(name)) if is_select else own.recv(name))
+            await asyncio.wait([call], timeout=timeout)
+            if call.cancel():
+                await asyncio.wait([call])
+                timeout += 0.001
+                assert timeout < 1, values
+            else:
+                values.append(call.result().value)
+                timeout = 0.0
+        return values
+
+    assert asyncio.run(receive_impatiently()) == list(range(40))
+
+
+@pytest.mark.parametrize("closes", [False, True])
+def test_the_value_of_a_cancelled_receive_returns_to_its_channel(cluster, client, name, closes):
+    client.make_channel(name, 1)
+
+    async def give_up():
+        own = slct.AsyncClient(cluster.endpoints, namespace="test")
+        waiting = asyncio.create_task(own.recv(name))
+        await asyncio.to_thread(wait_for, lambda: client.get_channel(name).receivers == 1)
+        # This call blocks the event loop, so the task cannot take its answer.
+        client.send(name, "on its way")
+        waiting.cancel()
+        await asyncio.wait([waiting])
+        if closes:
+            await own.aclose()
+            assert client.get_channel(name).values == 1
+
+    asyncio.run(give_up())
+    assert client.recv(name, timeout=PATIENCE).value == "on its way"
+
+
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_client_works_after_a_fork(client, name):
     client.make_channel(name, 1)

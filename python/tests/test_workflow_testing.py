@@ -90,6 +90,25 @@ def test_only_signals_that_came_before_a_deadline_win_against_it(slct_cluster):
     assert run.result() == [1, 2, 3, 4, 5]
 
 
+def test_a_sender_learns_that_the_run_has_failed_and_what_it_has_not_read(slct_cluster):
+    @slct.workflow(version=1)
+    async def sender(id: str) -> str:
+        try:
+            await slct.tell(id, "approve", "ada")
+        except slct.Failure as error:
+            return f"{error.code} {error.details['Status']}"
+        return "sent"
+
+    slct_cluster.worker(workflows=[checkout, sender])
+    run = slct_cluster.client.start(checkout, 30)
+    run.tell("other", 1)
+    slct_cluster.advance(timedelta(days=4))
+    with pytest.raises(slct.SlctError) as caught:
+        run.tell("approve", "ada")
+    assert (caught.value.code, caught.value.details["Status"], run.get().unread) == ("ended", "failed", {"other": 1})
+    assert slct_cluster.client.start(sender, run.id).result() == "ended failed"
+
+
 def test_result_moves_the_time_through_retries_and_sleeps(slct_cluster):
     @slct.step(retry=slct.Retry(first=60, max=60))
     def flaky() -> int:

@@ -74,7 +74,7 @@ const shared = {
   encoded: error("A codec hides the run, and the client lacks it.", "Give the client the `codec`."),
   ended: both(
     "The run or the object has ended, so it takes no signal, request or message.",
-    "Read its result, or start a new run.",
+    "Read its result, or start a new run. If `details.Status` is `failed`, retry the run and send again.",
     fails,
   ),
   exists: both(

@@ -3,6 +3,7 @@
  *
  * The command and the console use it. It reads only the nearest runs one by one, and leaves out what the token may not read.
  */
+import { ownProblemOf } from "../../protocol/advice.js";
 import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
 import { typeOf } from "../../protocol/names.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
@@ -31,7 +32,7 @@ export async function findBlockers({ ID, Links }: WhyOut, reader: RunReader): Pr
   const troubled = ids.length > readsMax ? await troubledAmong(ids, reader) : [];
   const chosen = [...new Set([...troubled.slice(0, blockersMax), ...ids])].slice(0, readsMax);
   const runs = (await Promise.all(chosen.map(reader.getRun))).filter((run) => run !== undefined);
-  const stuck = runs.filter(({ Problem, Status }) => Problem ?? Status === "paused");
+  const stuck = runs.filter((run) => ownProblemOf(run) ?? run.Status === "paused");
   const found = stuck.length > 0 ? stuck : runs.filter(({ Limit }) => Limit);
   return found.slice(0, blockersMax).map((run) => ({ run, through: paths.get(run.ID)?.slice(1, -1) ?? [] }));
 }

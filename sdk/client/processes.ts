@@ -16,7 +16,7 @@ import type { HistoryLink } from "../../protocol/history.js";
 import { historyOption } from "./histories.js";
 import { inboxCalls } from "./inboxes.js";
 import { withDefinition } from "./limits.js";
-import { hasEnded } from "../values/topics.js";
+import { endedError } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store, toJson } from "../values/json.js";
 import { isDoneData, isProcessData } from "../../protocol/format.js";
@@ -209,7 +209,7 @@ function runs(access: Access) {
         const state = await calls.getState(id, { ...options, ...next, journal: false });
         const vars = (state.Vars ?? {}) as Vars;
         if (until === undefined || until(vars)) return vars;
-        if (state.Status === "done" || state.Status === "failed") throw hasEnded(id);
+        if (state.Status === "done" || state.Status === "failed") throw endedError(`run ${id} has ended`);
         const leftMs = end - clock.now();
         if (leftMs <= 0) throw notReady(state);
         next = { after: state.Version, wait: leftMs };

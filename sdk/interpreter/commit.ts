@@ -3,11 +3,12 @@
  */
 import { endOf, endStatusOf, type End } from "../../protocol/end.js";
 import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../protocol/format.js";
-import { marks, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { marks, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { runOf } from "../../protocol/run.js";
 import { undoingText } from "../../protocol/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
+import { signalsIn } from "../../protocol/unread.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
 import { relabel, type Relabelled } from "./labels.js";
@@ -159,6 +160,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
         result,
         ...(kept ?? { undone: "error" in result && hasUndone(run) }),
         owed: owedOf(run, result),
+        values: kept ? {} : unreadOf(run),
       }),
       ...common,
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
@@ -232,6 +234,12 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeli
   const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
   const undone = hasUndone(run) && { undone: true as const };
   return mayRetry && !run.owed ? { forRetry: { ...stored, ...undone } } : { forTimeline: stored };
+}
+
+/** An end that keeps nothing of the run still tells which signals it has not read. */
+function unreadOf({ origin, takeover }: Run): Pick<DoneData, "unread"> {
+  const unread = signalsIn(origin.id, takeover.received).map((one) => ({ ...one, Data: null }));
+  return unread.length > 0 ? { unread } : {};
 }
 
 function hasUndone(run: Run): boolean {

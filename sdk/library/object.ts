@@ -11,6 +11,7 @@ import { inputOf, storedInput, restore } from "../values/json.js";
 import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../protocol/run.js";
 import { intercept } from "../values/intercept.js";
 import { labelOf } from "../../protocol/operation.js";
+import { unknownHandlerText } from "../../protocol/pauses.js";
 import { inboxChannel, messageName } from "../../protocol/names.js";
 import { checkProcessName, processId, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
@@ -198,7 +199,7 @@ async function receive<State>(
   instance.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {
-    throw new SlctError("unknown_process", `${p.info.id} in version ${p.info.version} has no handler ${name}`);
+    throw new SlctError("unknown_process", unknownHandlerText(p.info.id, { version: p.info.version, name }));
   }
   const own = { key: p.info.key, state: structuredClone(state) };
   const o: ObjectContext<State> = extended(p, own);

@@ -6,7 +6,7 @@ import type { ResultOut } from "../../protocol/answers.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
-import { delivery, hasEnded, topicName, type Topic } from "../values/topics.js";
+import { delivery, endedError, topicName, type Topic } from "../values/topics.js";
 import { lettersMax, type Letter, type ProcessHeaders, type Stored } from "../../protocol/run.js";
 import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
@@ -44,7 +44,8 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
       const cases = delivery(to, Chan, { from: id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) });
-      if ((await selectIn(scope, instance, cases, { choice: "order" })).tag === "ended") throw hasEnded(to);
+      const outcome = await selectIn(scope, instance, cases, { choice: "order" });
+      if (outcome.tag === "ended") throw endedError(`run ${to} has ended`, outcome.value);
     },
   };
 }

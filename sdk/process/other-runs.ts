@@ -16,7 +16,7 @@ import { restore } from "../values/json.js";
 import { processId } from "../values/reference.js";
 import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
-import { topicName, type Topic } from "../values/topics.js";
+import { endedError, topicName, type Topic } from "../values/topics.js";
 import type { OtherRun } from "./context.js";
 import { processes, resultOfRun, secret } from "./effects.js";
 import { inboxes } from "./inboxes.js";
@@ -62,9 +62,9 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const reply = secret(seed, "ask", inRound(op, round));
   const question: Question = { reply, from: settings.id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) };
 
-  const ended = failing(recv(resultChannel(to)), "ended", endedText(to, name));
+  const ended = failing(recv(resultChannel(to)), ({ Data }) => endedError(endedText(to, name), Data));
   const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);
-  const late = failing(timer, "not_ready", notTakenText(to, name));
+  const late = failing(timer, () => new SlctError("not_ready", notTakenText(to, name), { status: 409 }));
   const sent = withTime(send(Chan, question));
   use(run, scope, op, answerChannel(to, reply));
   const offered = selectIn(scope, instance, { ended, sent, late }, { choice: "order" });
@@ -98,6 +98,6 @@ function withTime(sending: Case<unknown>): Case<{ readonly takenAt: number }> {
 }
 
 /** An error in the outcome of a case names its select as the cause, so that a retry repeats that select. */
-function failing(one: Case<unknown>, code: "ended" | "not_ready", message: string): Case<{ readonly error: Error }> {
-  return { ...one, read: () => ({ error: new SlctError(code, message, { status: 409 }) }) };
+function failing(one: Case<unknown>, errorOf: (result: ResultOut) => Error): Case<{ readonly error: Error }> {
+  return { ...one, read: (result) => ({ error: errorOf(result) }) };
 }

@@ -1,6 +1,7 @@
 /**
  * Names of inboxes and streams, and the select that delivers a message, as clients and processes use them.
  */
+import { statusIn } from "../../protocol/end.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { recv, send } from "./cases.js";
 import { nameOf, type Channel } from "./channel.js";
@@ -18,6 +19,8 @@ export function delivery(id: string, chan: string, letter: object) {
   return { ended: recv(resultChannel(id)), sent: send(chan, letter) };
 }
 
-export function hasEnded(id: string): SlctError {
-  return new SlctError("ended", `run ${id} has ended`, { status: 409 });
+/** @param closedWith the value of the result channel of the run */
+export function endedError(message: string, closedWith?: unknown): SlctError {
+  const Status = statusIn(closedWith);
+  return new SlctError("ended", message, { status: 409, ...(Status && { details: { Status } }) });
 }

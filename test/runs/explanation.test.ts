@@ -161,6 +161,13 @@ const situations: Readonly<Record<string, Row>> = {
     command: "remove what makes the attempts fail, then slct run resume order/1",
     page: ["Remove what makes the attempts fail, then resume order/1."],
   },
+  "a run that is stuck": {
+    facts: open("waiting", problem("stuck"), { Links: [childLink] }),
+    says: ["It has a problem."],
+    actions: ["explain", "timeline"],
+    command: "slct run why pay/1",
+    page: ["[Open pay/1]"],
+  },
   "a run that was given back": {
     facts: open("pending", problem("given_back")),
     says: ["It has a problem."],

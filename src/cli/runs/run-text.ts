@@ -48,7 +48,7 @@ function headline({ ID, Status, CreatedAt, EndedAt, CodeVersion, Activity, Paren
   return parts.filter(Boolean).join("  ");
 }
 
-function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, nowMs: number): Field[] {
+function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams, Unread }: RunOut, nowMs: number): Field[] {
   const listed = (record: object, sign: string) =>
     Object.entries(record)
       .map((pair) => pair.join(sign))
@@ -60,6 +60,7 @@ function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, 
     ["Input", Input !== undefined && valueText(Input)],
     ["Vars", Vars && valueText(Vars)],
     ["Streams", Streams && listed(Streams, ": "), "prose"],
+    ["Unread", Unread && listed(Unread, ": "), "prose"],
   ];
 }
 
