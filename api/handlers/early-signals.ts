@@ -12,7 +12,6 @@ import { keeperLabel } from "../../protocol/labels.js";
 import { inboxPrefix, isInboxOf, keeperOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
-import { rawOf } from "../../select/json.js";
 import { local, type Api } from "../exchange.js";
 
 /** The lease in which the retention time of a keeper begins again. */
@@ -56,7 +55,7 @@ async function keep({ node, logger }: Api, make: MakeSpec, id: string): Promise<
   const keeper = keeperOf(id);
   if (await exists(node, keeper)) await renew(node, keeper);
   else {
-    const vars = rawOf({ chan: make.chan });
+    const vars = new TextEncoder().encode(JSON.stringify({ chan: make.chan }));
     await node.submit({ kind: "put", id: keeper, digest: "", selects: [], labels: [keeperLabel], vars });
     logger.warn({ event: "undelivered", run: id }, `a signal waits for the run ${id}, which does not exist`);
   }

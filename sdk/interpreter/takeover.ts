@@ -9,6 +9,7 @@ import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
 import { unpackRetries } from "../../protocol/failed-steps.js";
 import { isInboxOf, ownerOf } from "../../protocol/names.js";
 import { letterOf, type RunningData } from "../../protocol/run.js";
+import { instantMs } from "../values/cases.js";
 
 /** Open selects of the code of an earlier version, by ID. */
 export type Left = ReadonlyMap<string, LeftSelect>;
@@ -135,7 +136,7 @@ function isLateFor({ Choice, Cases }: SelectBody, event: ResultOut): boolean {
   if (Choice !== "timely" || typeof t !== "number" || !isInboxOf(ownerOf(chan) ?? "", chan)) return false;
   // The clock of the sender may be ahead of the log.
   const sentAt = Math.min(t, event.At);
-  return (Cases ?? []).some(({ At }) => At != null && new Date(At).getTime() < sentAt);
+  return (Cases ?? []).some(({ At }) => At != null && instantMs(At) < sentAt);
 }
 
 /** The case that takes an event of the old code, or -1. @param left the old select at the same place */

@@ -155,5 +155,10 @@ export function instant(time: number | string | Date): number | string {
   throw new RangeError(`not a time: ${String(time)}; ${advice}`);
 }
 
+/** The unix ms of an {@link instant}. NaN for a notation that only the service reads. */
+export function instantMs(time: number | string): number {
+  return new Date(time).getTime();
+}
+
 /** Date, time and zone. The service reads the details. */
 const zoned = /^\d{4}-\d\d-\d\d[T ].*(?:Z|UTC|GMT|[+-]\d\d:?(?:\d\d)?)(?:\[[^\]]+\])?$/i;

@@ -8,6 +8,7 @@ import type { State } from "../types.js";
 import type { Survey } from "./findings.js";
 import type { Reader } from "./reader.js";
 
+const hourMs = 3_600_000;
 const decoder = new TextDecoder();
 
 export function undeliveredOf(reader: Reader, keeper: State, { nowMs, olderMs }: Survey): FindingOut | undefined {
@@ -17,7 +18,8 @@ export function undeliveredOf(reader: Reader, keeper: State, { nowMs, olderMs }:
   const { chan } = JSON.parse(vars ? decoder.decode(vars) : "{}") as { readonly chan?: unknown };
   const sender = typeof chan === "string" && reader.sees(chan) ? reader.chan(chan)?.last?.send?.state : undefined;
   const from = sender !== undefined && reader.sees(sender) ? ` from ${sender}` : "";
-  const end = retainKey === undefined ? "" : ` It is deleted at ${new Date(dueOf(retainKey)).toISOString()}.`;
+  const end =
+    retainKey === undefined ? "" : ` It is deleted within ${Math.ceil((dueOf(retainKey) - nowMs) / hourMs)} h.`;
   const Error = `A signal${from} waits for the run ${run}, which does not exist.${end}`;
   return { Kind: "undelivered", Since: Math.floor(createdAtMs), Members: [id], Error };
 }

@@ -67,7 +67,7 @@ test("a signal for a missing run is a finding until that run starts and gets it"
   await cluster.client.start(sender, null, { id: "1" });
   await cluster.advance("1h");
   const Error = expect.stringMatching(
-    /from app:sender\/1 waits for the run app:target\/1, .* deleted at 20/,
+    /from app:sender\/1 waits for the run app:target\/1, .* deleted within 167 h/,
   ) as unknown;
   expect((await cluster.client.listFindings()).Findings).toMatchObject([{ Kind: "undelivered", Error }]);
   expect(await (await cluster.client.start(target, null, { id: "1" })).result()).toBe("early");
