@@ -12,7 +12,7 @@ import type { OwnContext } from "./process/instance.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
-import { messages, runKey, type Plan } from "./library/schedules/scheduler.js";
+import { messages, runKey, type Plan, type Repeat } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
 
 export { scheduler } from "./library/schedules/scheduler.js";
@@ -48,8 +48,12 @@ export interface Schedules {
   pause(name: string): Promise<void>;
   /** Goes on with the next time from now. */
   resume(name: string): Promise<void>;
-  /** Starts a run now, also while it is paused. `overlap` counts. Gives the run's ID, or undefined if it was skipped. */
-  trigger(name: string): Promise<string | undefined>;
+  /**
+   * Starts a run now, also while it is paused. `overlap` counts. Gives the run's ID, or undefined if it was skipped.
+   * @param options `at` is an earlier time of the schedule whose run is missing: unix ms, a date, or RFC 3339
+   * @throws Failure `exists` if that time has a run, `bad_request` if it is no past time of the schedule
+   */
+  trigger(name: string, options?: { readonly at?: number | string | Date | undefined }): Promise<string | undefined>;
   /** Runs that have started go on. A queued run does not start. */
   remove(name: string): Promise<void>;
   list(): AsyncGenerator<ScheduleView>;
@@ -77,7 +81,10 @@ export function schedules(client: Client): Schedules {
     },
     pause: async (name) => void (await ask(client, name, "pause")),
     resume: async (name) => void (await ask(client, name, "resume")),
-    trigger: async (name) => (await ask<string | null>(client, name, "trigger")) ?? undefined,
+    async trigger(name, { at } = {}) {
+      const id = at === undefined ? ask<string | null>(client, name, "trigger") : repeat(client, name, at);
+      return (await id) ?? undefined;
+    },
     async remove(name) {
       await askAnyway(client, name, "remove");
       await deleteIfEmpty(client, name);
@@ -93,13 +100,24 @@ export function schedules(client: Client): Schedules {
 
 /**
  * The time for which a schedule has started this run, in unix ms, however late the run begins. For a triggered run it is the
- * time of the trigger. It comes from the key of the run, or for a fork from that of its original. Otherwise it is undefined.
+ * time of the trigger, or its `at`. It comes from the key of the run, or for a fork from that of its original. Otherwise it is undefined.
  */
 export function scheduledAt(p: { readonly info: { readonly key: string } }): number | undefined {
   return timeInKey(p.info.key) ?? (p as Partial<OwnContext>).instance?.run.data.retried?.scheduledAt;
 }
 
 type Verb = Exclude<keyof Schedules, "list">;
+
+async function repeat(client: Client, name: string, at: number | string | Date): Promise<string | null> {
+  const input: Repeat = { repeat: new Date(at).getTime() };
+  if (Number.isNaN(input.repeat)) throw new RangeError(`\`at\` is not a time: ${String(at)}`);
+  const answer = await ask<{ readonly id: string | null } | null | undefined>(client, name, "trigger", input);
+  if (answer) return answer.id;
+  throw new SlctError(
+    "bad_request",
+    "No run has started, because a worker of release 0.4 or earlier cannot trigger a time.",
+  );
+}
 
 /** Earlier releases could cancel or terminate a schedule. Its object then refuses all messages, until it is deleted. */
 async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<void> {
@@ -122,15 +140,16 @@ function hasEnded(status: Status): boolean {
 }
 
 /** Stores a call for a worker. @returns the ID of the run that gets its result */
-async function send(client: Client, name: string, verb: Verb, plan: Plan | null): Promise<string> {
+async function send(client: Client, name: string, verb: Verb, input: Plan | Repeat | null): Promise<string> {
   if (typeof name !== "string") throw new TypeError(`The name of a schedule must be a string, not ${typeof name}.`);
-  const message: ProcessRef<never, unknown> = messages.of(name)[verb];
-  const { id } = await client.start(message, plan as never, { headers: plan?.headers ?? {} });
+  const isRepeat = input !== null && "repeat" in input;
+  const message: ProcessRef<never, unknown> = messages.of(name)[isRepeat ? "due" : verb];
+  const { id } = await client.start(message, input as never, { headers: (!isRepeat && input?.headers) || {} });
   return id;
 }
 
-async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<T> {
-  const id = await send(client, name, verb, plan);
+async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Repeat | null = null): Promise<T> {
+  const id = await send(client, name, verb, input);
   try {
     return await client.result<T>(id, { wait: answerWait });
   } catch (error) {

@@ -47,6 +47,14 @@ export interface Handlers {
   readonly due: (o: Schedule, at: number) => Promise<void>;
 }
 
+/**
+ * The input of `due` that asks for the run of an earlier time. Workers up to 0.4 ignore it and answer with nothing. They would start
+ * a run for the wrong time if it came with `trigger`, and a new handler would block the schedule.
+ */
+export interface Repeat {
+  readonly repeat: number;
+}
+
 /** A run that begins later than this was missed. */
 const graceMs = 60_000;
 /** The headers of the common propagators of traces. With them, all runs would be one endless trace. */
@@ -99,7 +107,9 @@ const handlers: Handlers = {
     for (const name of Object.keys(o.vars)) delete o.vars[name];
     if (alive.length > 0) o.vars["removed"] = true;
   },
-  due: async (o, at) => {
+  due: async (o, at: number | Repeat) => {
+    // The published type of this handler has no result.
+    if (typeof at === "object") return (await repeat(o, at.repeat)) as never;
     const { plan, next } = o.state;
     // A time of an earlier plan may be on its way when that changes.
     if (plan === undefined || next?.at !== at) return;
@@ -136,6 +146,29 @@ export function runKey(name: string, at: number, trigger?: string): string {
 function planOf(o: Schedule): Plan {
   if (o.state.plan === undefined) throw new Failure(`there is no schedule ${o.key}`, { code: "not_found" });
   return o.state.plan;
+}
+
+/** The run gets the ID that it would have had at its time, so no time has two runs. */
+async function repeat(o: Schedule, at: number): Promise<{ readonly id: string | null }> {
+  const plan = planOf(o);
+  const refusal = (why: string) => new Failure(`${new Date(at).toISOString()} ${why}`, { code: "bad_request" });
+  if (at > o.now()) throw refusal("has not come yet");
+  const next = timesOf(plan.times)(at - 1);
+  const hint = next === undefined ? "" : `. Its next time after that is ${new Date(next).toISOString()}`;
+  if (next !== at) throw refusal(`is not a time of the schedule ${o.key}${hint}`);
+  const key = runKey(o.key, at);
+  const id = `${plan.process.name}/${key}`;
+  const sight = await lookAt(o, id);
+  if (sight !== "absent" && sight !== "unknown")
+    throw new Failure(`the run ${id} exists. To repeat its work, retry, reset or fork it`, { code: "exists" });
+  // A run that was cancelled in the queue has left its holder, which would keep the new one from starting.
+  const holding = await lookAt(o, `${queuedName}/${key}`);
+  if (holding !== "absent" && holding !== "unknown")
+    throw new Failure(`the queued run ${queuedName}/${key} exists. If it has ended, delete it first`, {
+      code: "exists",
+    });
+  setHeaders(o, { ...plan.headers, ...o.headers });
+  return { id: await begin(o, key) };
 }
 
 /** Plans the first time after `from`. */

@@ -5,6 +5,7 @@ import type { Command } from "@commander-js/extra-typings";
 import { nearest } from "../../../protocol/near.js";
 import { SlctError } from "../../../sdk/client.js";
 import type { Schedules, ScheduleView } from "../../../sdk/schedules.js";
+import { instant } from "../arguments.js";
 import { noteOf } from "../errors.js";
 import { confirm } from "../input.js";
 import type { Columns } from "../output.js";
@@ -32,7 +33,12 @@ export function addSchedules(program: Command): void {
   schedule
     .command("trigger <name>")
     .description("start a run now, and print its ID. The exit code is 1 if the option `overlap` skips the run")
-    .action(act(trigger));
+    .option(
+      "--at <time>",
+      "start the missing run of this earlier time of the schedule, such as 2027-01-01T02:00Z",
+      instant,
+    )
+    .action(act((shell, name, { at }) => trigger(shell, name, at)));
   schedule
     .command("pause <name>")
     .description("start no more runs until the schedule is resumed")
@@ -74,9 +80,9 @@ async function find(shell: Shell, name: string): Promise<ScheduleView> {
   throw new SlctError("not_found", `There is no schedule ${name}.${advice}`, { status: 404 });
 }
 
-async function trigger(shell: Shell, name: string): Promise<number | void> {
+async function trigger(shell: Shell, name: string, at: number | undefined): Promise<number | void> {
   const { overlap = "skip" } = await find(shell, name);
-  const id = await (await schedulesOf(shell)).trigger(name);
+  const id = await (await schedulesOf(shell)).trigger(name, { at });
   if (id !== undefined) return shell.out.done({ Name: name, ID: id }, id);
   if (shell.out.format === "json") await shell.out.json({ Name: name, Skipped: true });
   const why = `${name} has skipped this run, because an earlier one has not ended (overlap: ${overlap})`;

@@ -174,3 +174,24 @@ test("a run that the schedule has not started does not count, although its key f
   await cluster.advance("70 min");
   expect(news()).toBe("01-01T00:00 01-01T01:00");
 });
+
+test("a trigger with a time starts the missing run of that time, once", async () => {
+  const nightly = process("nightly", { version: 1 }, (p) => Promise.resolve(scheduledAt(p)));
+  cluster.worker({ processes: [nightly, ...scheduler.processes], warn: () => undefined });
+  await cluster.complete(plans.set("s", nightly, null, { cron: "0 2 * * *" }));
+  await cluster.advance("1 day");
+  await cluster.complete(plans.pause("s"));
+  await cluster.advance("2 days");
+  const repeat = (at: string) => cluster.complete(plans.trigger("s", { at }));
+  expect(await repeat("2030-01-02T02:00Z")).toBe("nightly/s-2030-01-02T02:00:00.000Z");
+  const result = cluster.client.result("nightly/s-2030-01-02T02:00:00.000Z");
+  expect(await cluster.complete(result)).toBe(Date.parse("2030-01-02T02:00Z"));
+  for (const [at, reason] of [
+    ["2030-01-01T02:00Z", "exists. To repeat its work"],
+    ["2030-01-02T02:00Z", "exists. To repeat its work"],
+    ["2030-01-03T01:00Z", "Its next time after that is 2030-01-03T02:00:00.000Z"],
+    ["2030-01-05T02:00Z", "has not come yet"],
+    ["last night", "is not a time"],
+  ] as const)
+    await expect(repeat(at)).rejects.toThrow(reason);
+});
