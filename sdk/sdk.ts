@@ -23,7 +23,7 @@ export { activity, implement } from "./library/activity.js";
 export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
 export type { Client, RunHandle, Shape, StartedProcess, StartedRun } from "./client.js";
 export { workflow } from "./process/workflow.js";
-export type { LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./process/workflow.js";
+export type { ContextOf, LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./process/workflow.js";
 export { process } from "./process/definition.js";
 export type { DefinitionOptions, ProcessOptions } from "./process/definition.js";
 export type { AnyProcess, MigrationValues, ProcessDefinition } from "./process/definition.js";

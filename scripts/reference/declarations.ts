@@ -83,7 +83,9 @@ export class Declarations {
     if (overloads.length > 1)
       return overloads.map((call) => ({ ...field, ...this.#signature(call), text: docstringOf(call.declaration) }));
     const [longest] = [...calls].sort((a, b) => b.parameters.length - a.parameters.length);
-    const fewest = Math.min(...calls.map((call) => call.parameters.length));
+    // The rest parameter of a shorter overload may be empty.
+    const hasRest = (call: ts.Signature) => call !== longest && ts.hasRestParameter(call.getDeclaration());
+    const fewest = Math.min(...calls.map((call) => call.parameters.length - Number(hasRest(call))));
     return [longest ? { ...field, ...this.#signature(longest, fewest) } : field];
   }
 

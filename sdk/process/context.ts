@@ -224,6 +224,33 @@ export interface ProcessInfo {
   readonly attempt: number;
 }
 
+/**
+ * A {@link Duration}, but not a literal that cannot be one, such as "1 month". `Text` is inferred only from literals, so every
+ * other string passes.
+ */
+type CheckedDuration<Text extends string> = [WrongText<Text>] extends [never]
+  ? Duration
+  : `${Text}` & { readonly "needs a number and one of the units": "ms s m h d w" };
+
+type WrongText<Text extends string> = Text extends unknown
+  ? Record<never, never> extends Record<Text, 0>
+    ? never
+    : Lowercase<Text> extends `${string}${"mo" | "year"}${string}`
+      ? Text
+      : Text extends `${string}${0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9}${string}` | ""
+        ? never
+        : Text
+  : never;
+
+/** With this, the compiler says that an argument is missing if a workflow needs an input. */
+type MissingInput<Input> = [Input] extends [never]
+  ? []
+  : null extends Input
+    ? []
+    : undefined extends Input
+      ? []
+      : [input: never];
+
 /** Ends a loop. Made by {@link LoopContext.done}. */
 export interface LoopDone<R> {
   readonly done: true;
@@ -273,18 +300,18 @@ export interface ProcessContext {
   /** Frees a place. A rate still counts it for one period. A second call has no effect. */
   free(place: Place): void;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
-  after(duration: Duration): Timer;
+  after<Text extends string>(duration: CheckedDuration<Text>): Timer;
   /** A timer that starts at this call. Use it for one deadline across several selects. */
-  deadline(duration: Duration): Timer;
+  deadline<Text extends string>(duration: CheckedDuration<Text>): Timer;
   /**
    * A timer for `p.select` that starts at this call. It loses to any case that fires before the next commit of the run.
    * So a run that returns on it leaves no unread signals in the inboxes of that select.
    */
-  idle(duration: Duration): Running<void>;
+  idle<Text extends string>(duration: CheckedDuration<Text>): Running<void>;
   /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that time has passed. */
   at(time: number | string | Date): Timer;
   /** Waits for this time. @throws Failure `cancelled` if the run is cancelled meanwhile */
-  sleep(duration: Duration): Promise<void>;
+  sleep<Text extends string>(duration: CheckedDuration<Text>): Promise<void>;
   /** Receives values until the channel is closed and empty. */
   range<T = Json>(chan: ChannelLike<never, T>): AsyncIterable<T>;
 
@@ -327,10 +354,10 @@ export interface ProcessContext {
   ): Promise<T> & Running<T>;
 
   /** Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run. */
-  spawn<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Child<Output>;
+  spawn<Output, Input = never>(process: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
   spawn<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
   /** Starts a child workflow or an activity, and waits for its result. */
-  call<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Awaiting<Output>;
+  call<Output, Input = never>(process: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Awaiting<Output>;
   call<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
   /** The handle of the run with this ID, such as `order/17`. It has no types. */
   run(id: string): OtherRun<Json, Untyped>;

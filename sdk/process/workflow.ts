@@ -37,6 +37,15 @@ export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext
   ): Promise<R>;
 }
 
+/** The `p` of a workflow that has these `signals`, `requests` and `vars` in its options: `ContextOf<typeof contract>`. */
+export type ContextOf<Contract> = WorkflowContext<{
+  signals: Contract extends { readonly signals: infer S extends Signals } ? S : Record<never, never>;
+  requests: Contract extends { readonly requests: infer R extends Requests } ? R : Record<never, never>;
+  vars: Contract extends { readonly vars: StandardSchema<unknown, infer V extends object> }
+    ? V
+    : ProcessContext["vars"];
+}>;
+
 /** The names of the variables whose values are strings. */
 export type LabelNames<Vars> = {
   [K in keyof Vars]-?: Vars[K] extends string | null | undefined ? K : never;

@@ -98,7 +98,7 @@ test("a failure of a step arrives, whatever its details are", async () => {
 test.each<[string, (p: ProcessContext) => unknown, RegExp]>([
   ["an invalid date", (p) => p.at(new Date(NaN)), /not a time: Invalid Date/],
   ["a time without a zone", (p) => p.at("2031-03-30T02:30:00"), /not a time: 2031-03-30T02:30:00; .*zone/],
-  ["no duration", (p) => p.after("soon"), /not a duration: "soon"/],
+  ["no duration", (p) => p.after(String("soon")), /not a duration: "soon"/],
 ])("W30 %s pauses the process at its line", async (_, wrong, message) => {
   const { id } = await start(async (p) => void (await (wrong(p) as Promise<void>)), { warn: () => undefined });
   await cluster.untilQuiescent();
