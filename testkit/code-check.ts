@@ -7,6 +7,7 @@ import type { Program } from "estree";
 import { lostChanges } from "../sdk/process/lost-changes.js";
 import { unwrapped } from "../sdk/process/wrapping.js";
 import type { Runnable } from "../sdk/worker/registry.js";
+import { randomIds } from "./random-ids.js";
 
 /** `explore` starts hundreds of workers with the same code. */
 const found = new WeakMap<object, readonly string[]>();
@@ -25,7 +26,7 @@ function messagesOf(source: string): string[] {
   if (tree === undefined) return [];
   const scopes = analyze(tree, { ecmaVersion: 2022, sourceType: "module" });
   link(tree);
-  return lostChanges(scopes).map(({ message }) => message);
+  return [...lostChanges(scopes).map(({ message }) => message), ...randomIds(scopes)];
 }
 
 function treeOf(source: string): Program | undefined {

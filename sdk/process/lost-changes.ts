@@ -55,7 +55,7 @@ function outwards(scope: Scope): Scope[] {
   return scope.upper ? [scope, ...outwards(scope.upper)] : [scope];
 }
 
-function partOf(scope: Scope): Part | undefined {
+export function partOf(scope: Scope): Part | undefined {
   const call = (scope.block as Linked).parent;
   if (scope.type !== "function" || call?.type !== "CallExpression" || call.callee.type !== "MemberExpression") return;
   const method = nameOf(call.callee.property);

@@ -29,6 +29,8 @@ export interface Settings extends Origin {
   readonly repairedRuns?: ((prefix: string) => Promise<string[]>) | undefined;
   /** Called within each `p.since`, with its result. */
   readonly onSince?: (version: string, isNew: boolean) => void;
+  /** Called when a loop continues from its stored state, with the state that the code would begin it with. */
+  readonly onStoredLoop?: (first: unknown, stored: unknown) => void;
   /** Keeps every operation that the code asks for, with its line. */
   readonly isTraced?: true;
 }

@@ -138,6 +138,10 @@ export const matrix: readonly Row[] = [
     isClosed: true,
   },
   { from: within("src/host/testing"), may: [within("src", "api", "testkit"), openSdk, outside] },
+  {
+    from: /^src\/cli\/commands\/run-check\.ts$/,
+    may: [within("src"), /^testkit\/code-check\.ts$/, openSdk, outside],
+  },
   { from: within("src"), may: [within("src", "api", "cluster", "objects", "select", "raft"), openSdk, outside] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/] },
   { from: within("scripts", "test"), may: [anything] },

@@ -109,8 +109,11 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
   }
 
   const { findings } = survey.problems;
-  for (const [name, usage] of survey.usages)
-    findings.push(...usage.findings(usage.calls.size > 0 ? await reader.servedVersions(name) : []));
+  const declared = await reader.definitions();
+  for (const [name, usage] of survey.usages) {
+    const served = usage.calls.size > 0 ? await reader.servedVersions(name) : [];
+    findings.push(...usage.findings(served), ...usage.limitFindings(declared));
+  }
   return reportOf(findings, survey.counts);
 }
 

@@ -2,6 +2,7 @@
  * The requests of a check. All of them only read.
  */
 import type { Json, StateOut } from "../../../protocol/answers.js";
+import type { DefinitionOut } from "../../../protocol/definitions.js";
 import { isProcessData } from "../../../protocol/format.js";
 import { prefixOf } from "../../../protocol/names.js";
 import { labelOf } from "../../../protocol/operation.js";
@@ -107,6 +108,11 @@ export class Reader {
     const steps = now.filter(({ Kind, Status }) => Kind === "step" && Status === "running");
     const begun = steps.map(({ Op, Name = "" }): Json => ({ op: Op, is: labelOf({ kind: "step", name: Name }), turn }));
     return { ...state, Attempt: 2, ...(begun.length > 0 && { LastDetails: { begun } }) };
+  }
+
+  /** What workers have declared. None if the token may not list that. */
+  async definitions(): Promise<readonly DefinitionOut[]> {
+    return (await this.#client.listDefinitions(this.#call).catch(unless("forbidden"))) ?? [];
   }
 
   /** The versions of a workflow that workers have now, as far as one node knows. */

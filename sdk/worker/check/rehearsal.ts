@@ -21,6 +21,7 @@ import { Runner } from "../../process/runner.js";
 import type { Settings } from "../../process/settings.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
+import { isRecord } from "../../values/options.js";
 import { probeWayOut } from "../broken.js";
 import { originOf } from "../opening.js";
 import type { Found } from "../registry.js";
@@ -31,7 +32,10 @@ import type { Problem } from "./report.js";
 export interface Rehearsal {
   readonly state: StateOut;
   readonly found: Found;
-  readonly surroundings: Pick<Settings, "guard" | "foreignMs" | "interceptors" | "isEncoded" | "onSince">;
+  readonly surroundings: Pick<
+    Settings,
+    "guard" | "foreignMs" | "interceptors" | "isEncoded" | "onSince" | "onStoredLoop"
+  >;
 }
 
 /** Replays an open run, and gives it the results that wait for it. @throws what breaks it */
@@ -97,6 +101,17 @@ export function retryOf(state: StateOut, done: DoneData, data: RunningData): Ret
   const failed = plan.startsOver ? [] : plan.removed.filter((entry) => readAs(entry, "step") && errorOf(entry));
   const outside = { gaps: { children: {} }, received: data.received ?? [], nowMs: 0, newSeed: () => data.seed };
   return { data: rewoundData(plan, outside), failed };
+}
+
+/** A stored run skips the first state of a loop, so a field that new code has added or renamed there is undefined in it. */
+export function lackingFields(first: unknown, stored: unknown): Problem | undefined {
+  if (!isRecord(first) || first instanceof Date) return undefined;
+  const has = (name: string) => isRecord(stored) && name in stored;
+  const names = Object.keys(first).filter((name) => first[name] !== undefined && !has(name));
+  if (names.length === 0) return undefined;
+  const fields = names.map((name) => JSON.stringify(name)).join(", ");
+  const text = `the code starts a loop with ${fields}, which the stored loop state lacks. Give it a default in the body`;
+  return { code: "mismatch", text, isWarning: true };
 }
 
 /** What has broken a run, in short. */

@@ -14,7 +14,8 @@ import { isSlctError } from "../../values/errors.js";
 import { lineIn } from "../../values/frames.js";
 import { Registry } from "../registry.js";
 import type { Reader } from "./reading.js";
-import { problemOf, rehearseCompleted, rehearseOpen, rehearseRetry, retryOf, type Rehearsal } from "./rehearsal.js";
+import { lackingFields, problemOf, rehearseCompleted, rehearseOpen, rehearseRetry, retryOf } from "./rehearsal.js";
+import type { Rehearsal } from "./rehearsal.js";
 import { Problems, type Problem, type Subject } from "./report.js";
 import { Usage, type Need } from "./usage.js";
 
@@ -23,7 +24,7 @@ export interface SurveyOptions {
   readonly reader: Reader;
   /** Whether the runs of this workflow are meant for the code. */
   readonly covers: (type: string) => boolean;
-  readonly surroundings: Omit<Rehearsal["surroundings"], "guard" | "onSince">;
+  readonly surroundings: Omit<Rehearsal["surroundings"], "guard" | "onSince" | "onStoredLoop">;
 }
 
 interface Read {
@@ -34,8 +35,8 @@ interface Read {
 
 interface Judged {
   readonly problem: Problem | undefined;
-  /** Calls that a replay cannot repeat. */
-  readonly warnings: ReadonlySet<string>;
+  /** Calls that a replay cannot repeat, and fields that a loop state lacks. */
+  readonly warnings: ReadonlyMap<string, Problem>;
   readonly need: Need;
 }
 
@@ -72,8 +73,7 @@ export class Survey {
     const now = problem?.isGuess && looks < looksMax ? await reader.again(state) : undefined;
     if (now) return this.open(now, looks + 1);
     this.#note(read, "open", problem);
-    for (const text of warnings)
-      this.problems.add(subjectOf(read, "open"), { code: "not_repeatable", text, isWarning: true });
+    for (const warning of warnings.values()) this.problems.add(subjectOf(read, "open"), warning);
     this.#plan(read);
     const usage = this.usages.get(data.process);
     usage?.open.add(need);
@@ -144,21 +144,26 @@ export class Survey {
     data: RunningData,
     rehearse: (rehearsal: Rehearsal) => Promise<Problem | undefined>,
   ): Promise<Judged> {
-    const calls = this.usages.get(data.process)?.calls;
+    const usage = this.usages.get(data.process);
     const older = new Set(data.older?.map(({ version }) => version));
     const onSince = (version: string, isNew: boolean) => {
       if (!isNew) older.add(version);
-      if (calls?.get(version) === undefined) calls?.set(version, lineIn(new Error().stack));
+      usage?.noteCall(version, () => lineIn(new Error().stack));
     };
-    const warnings = new Set<string>();
-    const guard = { mode: "warn" as const, report: (text: string) => void warnings.add(text) };
+    const warnings = new Map<string, Problem>();
+    const warn = (warning: Problem | undefined) => void (warning && warnings.set(warning.text, warning));
+    const guard = {
+      mode: "warn" as const,
+      report: (text: string) => warn({ code: "not_repeatable", text, isWarning: true }),
+    };
+    const onStoredLoop = (first: unknown, stored: unknown) => warn(usage && lackingFields(first, stored));
     const need = { id: state.ID, from: data.version, to: data.version, older };
     let found: Rehearsal["found"] | undefined;
     try {
       found = this.#registry.find(data);
       need.to = found.process.version;
       need.from = found.migratedFrom ?? need.to;
-      const surroundings = { ...this.#options.surroundings, guard, onSince };
+      const surroundings = { ...this.#options.surroundings, guard, onSince, onStoredLoop };
       return { problem: await rehearse({ state, found, surroundings }), warnings, need };
     } catch (error) {
       const isMissing = found === undefined && isSlctError(error, "unknown_process");

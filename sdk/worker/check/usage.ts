@@ -3,6 +3,7 @@
  *
  * Runs go on between a check and its deployment. So a call also stays for a run of an earlier version that has not reached it.
  */
+import { newestOf, type DefinitionOut } from "../../../protocol/definitions.js";
 import { isOlder } from "../../../protocol/serves.js";
 import { hasChangesOf } from "../../interpreter/for-worker.js";
 import type { AnyProcess } from "../../process/definition.js";
@@ -50,17 +51,35 @@ export class Usage {
   readonly planned = new Needs();
   /** The versions that open runs have now. */
   readonly stored = new Set<string>();
-  /** The versions in its calls of `p.since`, each with a line if a replay has come there. */
-  readonly calls = new Map<string, string | undefined>();
+  /** The versions in its calls of `p.since`, each with the lines that replays have come to. */
+  readonly calls = new Map<string, Set<string>>();
   /** What an open run needs is not known, so nothing can go. */
   hasUnreadable = false;
   readonly #name: string;
   readonly #versions: readonly string[];
+  readonly #rollbacks: readonly Rollback[];
 
   constructor(name: string, definitions: readonly AnyProcess[]) {
     this.#name = name;
     this.#versions = definitions.map(({ version }) => version);
-    for (const version of definitions.flatMap(callsIn)) this.calls.set(version, undefined);
+    for (const version of definitions.flatMap(callsIn)) this.calls.set(version, new Set());
+    this.#rollbacks = rollbacksIn(definitions);
+  }
+
+  /** @param line is slow, so it is called only if the line is needed */
+  noteCall(version: string, line: () => string | undefined): void {
+    const lines = this.calls.get(version) ?? new Set();
+    this.calls.set(version, lines);
+    const place = lines.size === 0 || this.#rollbackOf(version) ? line() : undefined;
+    if (place !== undefined) lines.add(place);
+  }
+
+  /** Undefined also if a replay has found one of its marks at further lines, which are in other functions. */
+  #rollbackOf(version: string): Rollback | undefined {
+    return this.#rollbacks.find(({ added, removed, count }) => {
+      const marks = [added, removed];
+      return marks.includes(version) && marks.every((one) => (this.calls.get(one)?.size ?? 0) <= count);
+    });
   }
 
   /** @param served the versions that workers have now */
@@ -71,6 +90,19 @@ export class Usage {
       ...Array.from(this.calls.keys(), (version) => this.#ofCalls(version, served)),
     ];
     return all.filter(({ verdict }) => verdict === "keep" || !this.hasUnreadable);
+  }
+
+  /** The highest declared version sets the limits, even if a rollback has deployed a lower one again. */
+  limitFindings(declared: readonly DefinitionOut[]): CheckFinding[] {
+    const workflow = this.#name;
+    const all = declared.filter(({ Type }) => Type === workflow);
+    const { Version: version, Limits = [] } = newestOf(all, undefined) ?? {};
+    if (version === undefined || !this.#versions.every((one) => isOlder(one, version))) return [];
+    const own = all.filter(({ Version = "" }) => this.#versions.includes(Version));
+    if (JSON.stringify(newestOf(own, undefined)?.Limits ?? []) === JSON.stringify(Limits)) return [];
+    const advice = `After a rollback, run: slct definition rm ${workflow} ${version}`;
+    const message = `the limits of ${workflow} keep the values of version ${version}, which the code does not have. ${advice}`;
+    return [{ verdict: "warn", code: "no_version", workflow, version, count: 0, runs: [], message }];
   }
 
   #ofVersion(version: string): CheckFinding {
@@ -84,10 +116,12 @@ export class Usage {
   }
 
   #ofCalls(version: string, served: readonly string[]): CheckFinding {
-    const isEarlier = (one: string) => !hasChangesOf(one, version);
-    const older = this.open.older.get(version);
+    // Only the runs of the versions between the marks of a rollback can take its branch.
+    const { added, removed = version } = this.#rollbackOf(version) ?? {};
+    const isEarlier = (one: string) => !hasChangesOf(one, removed) && (added === undefined || hasChangesOf(one, added));
+    const older = this.open.older.get(removed);
     const [from, unmoved] = [...this.open.unmoved].find(([one]) => isEarlier(one)) ?? [];
-    const owing = this.owing.older.get(version);
+    const owing = this.owing.older.get(removed);
     const finding = (why: string) => this.#finding({ code: "since", version }, older ?? unmoved ?? owing, why);
     if (older)
       return finding(`${counted(older.count, "open run")} ${older.count === 1 ? "needs" : "need"} the old way`);
@@ -95,13 +129,13 @@ export class Usage {
     if (owing) return finding(owedText(owing));
     const running = served.find((one) => isEarlier(one) && !this.#versions.includes(one));
     const wait = running === undefined ? "" : `. First stop the workers of version ${running}, and check again`;
-    return finding(`no open run needs the old way${lostRetries(this.failed.older.get(version))}${wait}`);
+    return finding(`no open run needs the old way${lostRetries(this.failed.older.get(removed))}${wait}`);
   }
 
   #finding(part: Pick<CheckFinding, "code" | "version">, users: Tally | undefined, why: string): CheckFinding {
     const { code, version } = part;
     const { count, runs } = users ?? new Tally();
-    const place = code === "since" ? this.calls.get(version) : undefined;
+    const [place] = (code === "since" && this.calls.get(version)) || [];
     const message = `${code === "since" ? `p.since(${version}) in` : `version ${version} of`} ${this.#name}: ${why}`;
     const verdict = users ? "keep" : "remove";
     return { verdict, code, workflow: this.#name, version, count, runs, ...(place && { place }), message };
@@ -117,9 +151,36 @@ function lostRetries(failed: Tally | undefined): string {
 }
 
 /** Replays find the calls in other functions, but only those that some run reaches. */
-function callsIn({ run, version: own }: AnyProcess): string[] {
+function callsIn(definition: AnyProcess): string[] {
+  const versions = Array.from(sourceOf(definition).matchAll(callPattern), ([, version = ""]) => version);
+  return versions.filter((version) => hasChangesOf(definition.version, version));
+}
+
+const callPattern = /\.since\(\s*["']?([\w.-]+)["']?\s*\)/g;
+const rollbackPattern = new RegExp(
+  String.raw`(?<![!\w$])[\w$]+${callPattern.source}\s*&&\s*![\w$]+${callPattern.source}`,
+  "g",
+);
+
+/** `p.since(3) && !p.since(4)`, written at `count` places. */
+interface Rollback {
+  readonly added: string;
+  readonly removed: string;
+  readonly count: number;
+}
+
+/** Only those whose marks the code does not use in another way. */
+function rollbacksIn(definitions: readonly AnyProcess[]): Rollback[] {
+  const calls = definitions.flatMap(callsIn);
+  const pairs = definitions.flatMap((one) => [...sourceOf(one).matchAll(rollbackPattern)]);
+  return pairs.flatMap(([, added = "", removed = ""]) => {
+    const count = pairs.filter((pair) => pair[1] === added && pair[2] === removed).length;
+    const isOnlyUse = (version: string) => calls.filter((one) => one === version).length === count;
+    return isOlder(added, removed) && isOnlyUse(added) && isOnlyUse(removed) ? { added, removed, count } : [];
+  });
+}
+
+function sourceOf({ run }: AnyProcess): string {
   const source = unwrapped(run).map((code) => Function.prototype.toString.call(code));
-  const code = source.join("\n").replace(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*/g, "");
-  const versions = Array.from(code.matchAll(/\.since\(\s*["']?([\w.-]+)["']?\s*\)/g), ([, version = ""]) => version);
-  return versions.filter((version) => hasChangesOf(own, version));
+  return source.join("\n").replace(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*/g, "");
 }

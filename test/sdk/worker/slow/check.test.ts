@@ -200,3 +200,49 @@ test("objects, tasks, queued runs, raw states and the runs of others pass", asyn
   expect(await lines([other], { types: ["mail"] })).toEqual([expect.stringMatching(/^warn 1 run, mail.*send/)]);
   await expect(lines([v1], { types: ["ordr"] })).rejects.toThrow("has the workflow ordr");
 });
+
+test("a field that the stored loop state lacks is a warning", async () => {
+  const plan = (first: object) =>
+    process("plan", { version: 1 }, (p) => p.loop(first, async (state, p) => p.sleep("1 day").then(() => state)));
+  quietWorker({ processes: [plan({ price: 5, coupon: null })] });
+  await cluster.client.start(plan({}), null, { id: "1" });
+  await cluster.advance("1h");
+  expect(await lines([plan({ price: 7, note: undefined })])).toEqual([]);
+  expect(await lines([plan({ cents: 500, coupon: null })])).toEqual([
+    expect.stringMatching(
+      /^warn 1 run, plan\/1: the code starts a loop with "cents", which the stored loop state lacks/,
+    ),
+  ]);
+});
+
+describe("a rollback", () => {
+  const added = process("order", { version: 2, migrate: true }, async (p) => {
+    if (p.since(2)) await p.step("screen", () => 1);
+    await p.inbox("go");
+    await p.inbox("go");
+  });
+  const removed = process("order", { version: 3, migrate: true }, async (p) => {
+    if (p.since(2) && !p.since(3)) await p.step("screen", () => 1);
+    await p.inbox("go");
+    await p.inbox("go");
+  });
+
+  test.for([
+    ["remove", order(1, "wait wait")],
+    ["keep", added],
+  ] as const)("has the verdict %s for both marks", async ([verdict, first]) => {
+    quietWorker({ processes: [first] });
+    await cluster.client.start(first, null, { id: "1" });
+    await cluster.advance("2s");
+    const found = (await lines([removed])).map((line) => line.split(" in ")[0]);
+    expect(found).toEqual([`${verdict} p.since(2)`, `${verdict} p.since(3)`]);
+  });
+
+  test("to older code is warned of the limits that stay", async () => {
+    const limited = (version: number, concurrency: number) => process("order", { version, concurrency }, v1.run);
+    quietWorker({ processes: [limited(1, 5), limited(2, 1)] });
+    await cluster.advance("2s");
+    expect(await lines([limited(1, 5)])).toEqual([expect.stringMatching(/^warn .* slct definition rm order 2$/)]);
+    expect(await lines([limited(3, 5)])).toEqual([]);
+  });
+});
