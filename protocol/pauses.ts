@@ -70,3 +70,18 @@ export function unknownHandlerText(id: string, { version, name }: { version: str
 export function isUnknownHandler(reason: string): boolean {
   return / in version \S+ has no handler /.test(reason);
 }
+
+/** The message of a bug that the code of `version` has met before the move of the run to it was stored. */
+export function bugInMove(message: string, version: string): string {
+  return message.replace(bugReason, () => `${bugReason}(version ${version}) `);
+}
+
+const failedMove = new RegExp(
+  String.raw`^(?:${bugReason}\(version (\S+)\) |code_changed: the run cannot move to version (\S+): )`,
+);
+
+/** The version that has paused a run, if the run could not move to it and so still has its earlier one. */
+export function pausingVersion(pausedReason = ""): string | undefined {
+  const [, ofBug, ofChange] = failedMove.exec(pausedReason) ?? [];
+  return ofBug ?? ofChange;
+}

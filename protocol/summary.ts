@@ -102,10 +102,12 @@ export function valuesOf({ state: { Vars }, space, run, done }: Seen): Partial<R
   const Input = run && inputOf(run);
   const result = done?.result;
   const forkOf = run?.retried?.forkOf;
+  const loops = Object.entries(run?.loops ?? {}).filter(([, frame]) => frame?.carry != null);
   return {
     ...(Input !== undefined && { Input }),
     ...(result && ("error" in result ? { Error: errorOut(result.error) } : !result.none && { Output: result.value })),
     ...(Vars && Object.keys(Vars).length > 0 && { Vars }),
+    ...(loops.length > 0 && { Loops: Object.fromEntries(loops.map(([op, { carry }]) => [op, carry])) }),
     ...(forkOf !== undefined && { ForkOf: space + forkOf }),
   };
 }

@@ -4,6 +4,7 @@
  * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
  * of each state decides.
  */
+import { pausingVersion } from "../protocol/pauses.js";
 import type { CountsOut, StateOut, StatesOut, Status } from "../protocol/answers.js";
 import { hiddenPrefixes, isHiddenFrom } from "../protocol/internal.js";
 import { prefixOf } from "../protocol/names.js";
@@ -123,7 +124,7 @@ function hasVersion(service: Service, seen: Seen, { codeVersion }: RunQuery): bo
   if (codeVersion === undefined) return true;
   const version = (seen.run ?? seen.done)?.version;
   if (!version) checkReadable(service, seen);
-  return version === codeVersion;
+  return version === codeVersion || pausingVersion(seen.state.PausedReason) === codeVersion;
 }
 
 type Counted = Pick<RunsOut, "Counts" | "Complete">;

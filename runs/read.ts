@@ -2,6 +2,7 @@
  * Reads one run, and says when a wait for it is over.
  */
 import type { ChannelsOut } from "../protocol/answers.js";
+import { present } from "../protocol/frozen/present.js";
 import { inboxName, inboxPrefix, prefixOf, typeOf } from "../protocol/names.js";
 import { pageMax } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
@@ -23,7 +24,7 @@ export interface Wait {
   readonly after?: number | undefined;
 }
 
-/** `none` leaves out the input and the output. */
+/** `none` leaves out the input, the output and the loop states. */
 export type RunValues = "full" | "none";
 
 /** @throws `not_found` */
@@ -33,8 +34,8 @@ export async function readRun(service: Service, id: string, values?: RunValues):
 
 export async function runOut(service: Service, found: Seen, values: RunValues = "full"): Promise<RunOut> {
   const seen = values === "none" ? found : await withHistory(service, await withInput(service, found));
-  const { Input, Output, ...others } = valuesOf(seen);
-  const own = values === "full" && { ...(Input !== undefined && { Input }), ...(Output !== undefined && { Output }) };
+  const { Input, Output, Loops, ...others } = valuesOf(seen);
+  const own = values === "full" && present({ Input, Output, Loops });
   const { summary, holder, limit } = await surveyOf(service, seen);
   const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
   const worker = holder?.worker !== undefined && { Worker: holder.worker };

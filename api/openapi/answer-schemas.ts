@@ -1463,6 +1463,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Input: { description: "Absent if it is `undefined`, or was not kept." },
       Output: { description: "Any JSON." },
       Vars: { type: "object", additionalProperties: { description: "Any JSON." } },
+      Loops: {
+        description:
+          "The loop state with which the current iteration of each open loop has begun, by the operation of the loop.",
+        type: "object",
+        additionalProperties: { description: "Any JSON." },
+      },
       ForkOf: { description: "The run that this one was forked from.", type: "string" },
       Worker: { description: "The worker that has it now.", type: "string" },
       Streams: {
@@ -2388,6 +2394,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Input: { description: "Absent if it is `undefined`, or was not kept." },
       Output: { description: "Any JSON." },
       Vars: { type: "object", additionalProperties: { description: "Any JSON." } },
+      Loops: {
+        description:
+          "The loop state with which the current iteration of each open loop has begun, by the operation of the loop.",
+        type: "object",
+        additionalProperties: { description: "Any JSON." },
+      },
       ForkOf: { description: "The run that this one was forked from.", type: "string" },
       Worker: { description: "The worker that has it now.", type: "string" },
       Streams: {

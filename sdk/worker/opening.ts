@@ -1,6 +1,7 @@
 /**
  * Finds the code for a stored process, and restores the process from its journal.
  */
+import { bugInMove } from "../../protocol/pauses.js";
 import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
@@ -49,7 +50,10 @@ function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean
 /** The error with which a worker leaves a broken run. One that does not fit a new version first waits for its own. */
 export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Runtime): SlctError {
   const { migrating, process, data } = run.origin;
-  if (migrating === undefined || run.turns > data.turn || error.code !== "journal_mismatch") return error;
+  if (migrating === undefined || run.turns > data.turn) return error;
+  if (error.code === "bug")
+    return new SlctError("bug", bugInMove(error.message, process.version), { cause: error.cause });
+  if (error.code !== "journal_mismatch") return error;
   const why = error.message.replace(/\. Give changed code a new version$/, "");
   const code = isNew(state, runtime) ? "unknown_process" : error.code;
   return new SlctError(code, `the run cannot move to version ${process.version}: ${why}`, { details: error.details });

@@ -16,9 +16,13 @@ export async function openConsole(command: CommandUnknownOpts): Promise<void> {
     process.stdout.write(`${page}\n`);
     return openBrowser(page);
   }
-  const { endpoints, token } = await reachPlace(flags, process.env);
+  const { endpoints, token, isKept } = await reachPlace(flags, process.env);
   // The browser is not opened: its arguments would show the token to the other users of the machine.
   process.stdout.write(`${endpoints[0]}/console#token=${token}\n`);
+  if (isKept)
+    return void process.stderr.write(
+      "Open this link. It has the token of the node, which runs as long as your program.\n",
+    );
   process.stderr.write(
     "Open this link. It has the token of the node, which runs until you stop this command with Ctrl-C.\n",
   );

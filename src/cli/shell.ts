@@ -53,15 +53,18 @@ export function outputOf(command: CommandUnknownOpts): Output {
 }
 
 /** The node of an embedded folder is started if it does not run, and stays as long as the command. */
-export async function reachPlace(flags: Chosen, env: Invocation["env"]): Promise<ReturnType<typeof placeOf>> {
+export async function reachPlace(
+  flags: Chosen,
+  env: Invocation["env"],
+): Promise<ReturnType<typeof placeOf> & { readonly isKept?: boolean }> {
   const dir = folderOf(flags, env);
   if (dir === undefined) return placeOf(flags, env);
   const { visit } = await import("../embedded/attachment.js");
-  const { endpoint, token } = await visit(dir).catch((error: unknown) => {
+  const { endpoint, token, isKept } = await visit(dir).catch((error: unknown) => {
     // The advice for an SlctError is about the endpoints of a cluster.
     throw new Error((error as Error).message);
   });
-  return { endpoints: [endpoint()], token };
+  return { endpoints: [endpoint()], token, isKept };
 }
 
 async function openShell(command: CommandUnknownOpts): Promise<Shell> {
@@ -71,8 +74,10 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const out = outputOf(command);
   const flags = command.optsWithGlobals();
   const namespace = (flags["namespace"] as string | undefined) ?? (env["SLCT_NAMESPACE"] || undefined);
+  const { endpoints, token } = await reachPlace(flags, env);
   const place = {
-    ...(await reachPlace(flags, env)),
+    endpoints,
+    ...(token !== undefined && { token }),
     ...(fetch && { fetch }),
     namespace,
     retry: { timeoutMs: contactMs },

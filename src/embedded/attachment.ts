@@ -15,6 +15,8 @@ import { differences, fingerprintOf, hasBucket, withGuards, type Settings } from
 export interface Use {
   readonly token: string;
   readonly endpoint: () => string;
+  /** For the command: a program keeps the node alive. */
+  readonly isKept: boolean;
   /** Sets the function that is told when the node has come back at another port. */
   readonly onMove: (listener: (endpoint: string) => void) => void;
   readonly close: () => Promise<void>;
@@ -87,6 +89,7 @@ class Attachment {
     let closing: Promise<void> | undefined;
     return {
       token: first.endpoint.token,
+      isKept: first.isKept,
       endpoint: () => urlOf((this.#last ?? first).endpoint),
       onMove: (listener) => void (user.onMove = listener),
       close: () => (closing ??= this.#leave(user)),

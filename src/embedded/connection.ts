@@ -9,6 +9,8 @@ export interface Connection {
   readonly endpoint: Endpoint;
   /** The node has the options and the release that this program asks for. */
   readonly isAsked: boolean;
+  /** For the command: a program kept the node alive when this connection began. */
+  readonly isKept: boolean;
   /** Resolves when the process of the node has ended. True: this program should start the next one at once. */
   readonly ended: Promise<boolean>;
   /** Resolves when the node has let the program go, or has ended because nobody else uses it. */
@@ -59,7 +61,7 @@ export function openConnection({ dir, fingerprint, replaces, waitMs }: Request):
       } else if (message.kind === "serving") {
         isNext = message.isAsked;
         socket.setTimeout(0).unref();
-        resolve({ endpoint, isAsked: message.isAsked, ended, close });
+        resolve({ endpoint, isAsked: message.isAsked, isKept: message.isKept === true, ended, close });
       }
     });
   });

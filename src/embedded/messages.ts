@@ -21,8 +21,8 @@ export type ToNode =
 
 export type ToProgram =
   | { readonly kind: "known"; readonly proof: string }
-  /** `isAsked`: the node has the fingerprint of this program. */
-  | { readonly kind: "serving"; readonly isAsked: boolean }
+  /** `isAsked`: the node has the fingerprint of this program. `isKept`: another program keeps it alive. */
+  | { readonly kind: "serving"; readonly isAsked: boolean; readonly isKept?: boolean }
   /** For people: an alarm of the node, or a backup that lacks its end. */
   | { readonly kind: "warning"; readonly text: string }
   /** `isNext`: this program starts the next node. The others leave it time for that. */

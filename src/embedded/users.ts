@@ -111,7 +111,8 @@ export class Users {
     if (this.#stop === undefined || this.#isStopping) return;
     if (role === "other" && replaces) return this.#end("a program asks for other options or another release", [socket]);
     for (const text of this.#alarms.values()) send(socket, { kind: "warning", text });
-    send(socket, { kind: "serving", isAsked: role === "owner" });
+    const isKept = role === "guest" && [...this.#users.values()].some((user) => user.role === "owner");
+    send(socket, { kind: "serving", isAsked: role === "owner", ...(isKept && { isKept }) });
   }
 
   /** If the node stops, the connection stays open, so that the program can wait for the end of the process. */

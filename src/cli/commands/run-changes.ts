@@ -2,12 +2,14 @@
  * `slct run cancel`, `terminate`, `resume` and `retry`: for runs that are named, that come in the input, or that pass a filter.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
+import { pageMax } from "../../../protocol/paths.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import type { RetryRunOptions } from "../../../sdk/client/retries.js";
 import { unless } from "../../../sdk/values/errors.js";
 import { messageOf, noteOf, UsageError } from "../errors.js";
 import { eachOf } from "../many.js";
 import { retryText } from "../runs/repair-text.js";
+import { readTree } from "../runs/tree.js";
 import { act, type Shell } from "../shell.js";
 import { addFilterOptions, changeAll, hasFilter, report, verbs, type FilterOptions } from "./run-filter.js";
 import { dropSignalsOption, forceOption } from "./run-repairs.js";
@@ -117,10 +119,31 @@ async function previewOne(shell: Shell, action: Action, id: string, options: Opt
   const { client, out, signal } = shell;
   const run = await client.getRun(id, { signal });
   if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
+  if (action === "cancel") await warnOfChildren(shell, run);
   if (action !== "retry") return report(shell, action, id, true);
   const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(unless("not_failed"));
   if (plan === undefined) return reportUnchanged(shell, action, run, options);
   return out.format === "table" ? out.write(retryText(plan)) : out.done(plan, id);
+}
+
+/** The most children that a dry run names. */
+const childrenMax = 20;
+
+/** A child workflow outlives the cancellation of its parent. */
+async function warnOfChildren({ client, out, signal, suggest }: Shell, run: RunOut): Promise<void> {
+  const { root } = await readTree(client, run, { last: pageMax, values: "cut", childrenMax: 0, signal });
+  const started = root.Records.flatMap(({ Kind, Status, Child }) => {
+    return Kind === "spawn" || (Kind === "call" && Status === "waiting") ? (Child ?? []) : [];
+  });
+  let named = 0;
+  for (const id of new Set(started)) {
+    if (named === childrenMax) return out.warn(noteOf(`${run.ID} may have further open children`));
+    const child = await client.getRun(id, { signal }).catch(unless("not_found", "forbidden"));
+    if (child === undefined || child.EndedAt !== undefined || child.Activity !== undefined) continue;
+    named += 1;
+    const fate = `its child ${id} is ${child.Status}, and continues unless an open scope or map has started it`;
+    out.warn(noteOf(fate, `To stop it too: ${suggest("run cancel", id)}`));
+  }
 }
 
 function mayApply(action: Action, { Status, Problem, EndedAt }: RunOut, { now }: Options): boolean {

@@ -77,11 +77,17 @@ async function readTable({ out }: Shell, ask: Ask<RunSummaryOut>, limit: number 
     VERSION: ({ CodeVersion = "" }: RunSummaryOut) => CodeVersion,
   };
   const noteAt = out.list(runs, { ...columns, NOTE: () => "" }, idOf).indexOf("NOTE");
-  const NOTE = ({ Problem, Error, Limit, PausedReason = Limit?.Message ?? "" }: RunSummaryOut) =>
-    cut(Problem?.Message ?? (Error ? errorText(Error) : PausedReason), Math.max(noteColumnsMin, out.columns - noteAt));
+  const NOTE = (run: RunSummaryOut) => cut(noteOfRun(run), Math.max(noteColumnsMin, out.columns - noteAt));
   const more =
     found.length > runs.length ? `These are the newest ${rowsMax}. For more, add --limit N or a filter.\n` : "";
   return (out.list(runs, { ...columns, NOTE }, idOf) || "None.\n") + more;
+}
+
+/** The ID of a task names only its queue. */
+function noteOfRun({ Activity, Parent, Problem, Error, Limit, PausedReason }: RunSummaryOut): string {
+  const task = Activity !== undefined && `${Activity}${Parent === undefined ? "" : ` for ${Parent}`}`;
+  const trouble = Problem?.Message ?? (Error ? errorText(Error) : (PausedReason ?? Limit?.Message));
+  return [task, trouble].filter(Boolean).join(": ");
 }
 
 export function addShow(run: Command): void {

@@ -48,7 +48,8 @@ function headline({ ID, Status, CreatedAt, EndedAt, CodeVersion, Activity, Paren
   return parts.filter(Boolean).join("  ");
 }
 
-function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams, Unread }: RunOut, nowMs: number): Field[] {
+function factsOf(run: RunOut, nowMs: number): Field[] {
+  const { CreatedAt, Labels, Priority, Input, Vars, Loops = {}, Streams, Unread } = run;
   const listed = (record: object, sign: string) =>
     Object.entries(record)
       .map((pair) => pair.join(sign))
@@ -59,6 +60,7 @@ function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams, Unread }: 
     ["Priority", Priority ? `${Priority}` : undefined],
     ["Input", Input !== undefined && valueText(Input)],
     ["Vars", Vars && valueText(Vars)],
+    ...Object.entries(Loops).map(([op, state]): Field => ["State", `loop ${op}: ${valueText(state)}`]),
     ["Streams", Streams && listed(Streams, ": "), "prose"],
     ["Unread", Unread && listed(Unread, ": "), "prose"],
   ];

@@ -55,6 +55,7 @@ test("the folder grows to three nodes with a waiting run, which completes withou
     return p.step("pay", () => (steps.push("pay"), "paid"));
   });
   const node = await embedded({ dir, retentionMs: 123_456_789 });
+  expect(await slct(project, "console")).toEqual([0, expect.stringContaining(`${node.endpoint}/console#token=`)]);
   const alone = worker({ workflows: [refund], client: node.client });
   const run = await node.client.start(refund, null, { id: "17" });
   await waitFor(

@@ -1,0 +1,50 @@
+/** What the command tells about runs in a test cluster. */
+import { expect, test } from "vitest";
+import { scheduler, schedules } from "../../../sdk/schedules.js";
+import { activity, process } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
+import { invoke } from "../invoke.js";
+
+useTestCluster({ namespace: undefined });
+
+const slct = (line: string) =>
+  invoke(line.split(" "), { fetch: cluster.fetch, env: { SLCT_ENDPOINTS: "http://memory" } });
+
+const charge = activity<null, null>("payments", "charge");
+const invoice = process("invoice", { version: 1 }, (p) => p.sleep("3 days"));
+const plan = process("plan", { version: 1 }, (p) =>
+  p.loop({ price: 5 }, async (state, p) => {
+    p.spawn(invoice, null, { id: "1" });
+    await p.call(charge, null);
+    return state;
+  }),
+);
+
+test("it shows the loop state, the caller of a task, and the child that a cancellation leaves", async () => {
+  quietWorker({ processes: [plan, invoice] });
+  await cluster.client.start(plan, null, { id: "1" });
+  await cluster.advance("2s");
+  expect((await slct("run show plan/1")).out).toContain('State    loop 1: {"price":5}');
+  expect((await slct("run ls --type payments")).out).toContain("charge for plan/1");
+  expect((await slct("run cancel --dry-run plan/1")).err).toContain("its child invoice/1 is waiting, and continues");
+});
+
+test("a run that a bug of a new version has paused is listed for that version too", async () => {
+  const old = quietWorker({ processes: [invoice] });
+  await cluster.client.start(invoice, null, { id: "1" });
+  await cluster.advance("2s");
+  await old.stop();
+  quietWorker({
+    processes: [process("invoice", { version: 2, migrate: true }, () => Promise.reject(new TypeError("no")))],
+  });
+  await cluster.advance("4 days");
+  expect((await slct("run ls --code-version 2")).out).toMatch(/invoice\/1 +paused .*\(version 2\)/);
+  expect((await slct("run ls --code-version 3")).out).toBe("None.\n");
+});
+
+test("it triggers a missed time", async () => {
+  quietWorker({ processes: [invoice, ...scheduler.processes] });
+  await cluster.complete(schedules(cluster.client).set("nightly", invoice, null, { cron: "0 2 * * *" }));
+  const { out } = await slct("schedule trigger nightly --at 2029-12-24T02:00Z");
+  expect(out).toBe("invoice/nightly-2029-12-24T02:00:00.000Z\n");
+});
