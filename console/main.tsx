@@ -97,11 +97,11 @@ function View({ view, name }: { view: string; name: string }) {
 }
 
 function Menu({ current }: { current: string }) {
-  const { things } = useSummary();
+  const { needs } = useSummary();
   const links = menu.map(({ view, title }) => (
     <a href={`#/${view}`} aria-current={view.startsWith(current) && "page"}>
       <Icon of={view} /> {title}
-      {view === "overview" && things.length > 0 && <small class="bad">{things.length}</small>}
+      {view === "overview" && needs > 0 && <small class="bad">{needs}</small>}
     </a>
   ));
   return <nav>{links}</nav>;

@@ -84,11 +84,19 @@ export function useNewSummary() {
   const [pages, setPages] = useState(2);
   const source = { path: "/findings", member: "Findings", query: { older: settings["older"] }, limit: 1000 * pages };
   const findings = useLive((get) => readList<FindingOut>(get, source, pages), pace.slow, pages);
-  // A declined card fails its run, and needs nobody.
   const { stuck = [], failed = [] } = Object.groupBy(findings.data?.items ?? [], ({ Ended, Members }) =>
     Ended && Members.every(looksLikeRun) ? "failed" : "stuck",
   );
-  return { findings, things: fold(stuck), failures: fold(failed), pages, lookFurther: () => setPages(4 * pages) };
+  const things = fold(stuck);
+  const failures = fold(failed);
+  return {
+    findings,
+    things,
+    failures,
+    needs: things.length + failures.length,
+    pages,
+    lookFurther: () => setPages(4 * pages),
+  };
 }
 
 export const Summary = createContext<ReturnType<typeof useNewSummary> | undefined>(undefined);

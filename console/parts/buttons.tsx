@@ -1,6 +1,7 @@
 /** The buttons of actions, for one item or for marked rows. A token gets no button for which it has no right. */
 import type { ComponentChild } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { route } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { question, report } from "./dialog.js";
 import { Button } from "./page.js";
@@ -31,9 +32,11 @@ export function Buttons<T extends Item>({ actions, item }: { actions: Record<str
   });
 }
 
-/** `mark` is the check box of a row. The buttons of `bar` say how many rows they change, and always ask. */
+/** `mark` is the check box of a row. The buttons of `bar` say how many rows they change, and name them in a question. */
 export function useMarks<T extends Item>(actions: Record<string, Action<T>>, noun: string) {
   const [marked, setMarked] = useState<T[]>([]);
+  // Another filter shows other rows.
+  useLayoutEffect(() => setMarked([]), [JSON.stringify(route.use().query)]);
   const unmark = (item: T) => setMarked((items) => items.filter(({ ID }) => ID !== item.ID));
 
   function mark(item: T) {
@@ -61,7 +64,9 @@ export function useMarks<T extends Item>(actions: Record<string, Action<T>>, nou
     }
     async function ask() {
       const text: ComponentChild[] = [effect];
-      if (preview) for (const item of left) text.push(await preview(item));
+      // A marked row may have left the list since, because its status has changed.
+      if (!preview) text.push(<p>{left.map(({ ID }) => ID).join(", ")}</p>);
+      else for (const item of left) text.push(await preview(item));
       question.set({ title, text, fields, run: runAll });
     }
     return left.length > 0 && <Button text={`${title}…`} run={ask} />;

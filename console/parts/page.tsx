@@ -42,7 +42,7 @@ export const Button = ({ text, run, look, pressed }: ButtonProps) => (
   </button>
 );
 
-export const Link = ({ text, to, look }: { text: string; to: string; look?: "button" | "button bad" }) => (
+export const Link = ({ text, to, look }: { text: string; to: string; look?: string }) => (
   <a class={look} href={to}>
     {text}
   </a>

@@ -1,6 +1,8 @@
 /** What a person can do to runs. */
+import { askWaitMs } from "../../protocol/ask.js";
+import { requestNameIn } from "../../protocol/names.js";
 import { runPath } from "../../protocol/paths.js";
-import type { RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { AnsweredOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { inboxesOf } from "../../protocol/waiting.js";
 import { unless } from "../../sdk/values/errors.js";
 import { valueOf } from "../data/json.js";
@@ -9,6 +11,7 @@ import { hasEnded } from "../data/run.js";
 import { mayWrite, post, requester } from "../data/session.js";
 import { resume } from "../parts/actions.js";
 import { Buttons, type Action } from "../parts/buttons.js";
+import { Tree } from "../parts/code.js";
 import { question, toast } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
 import { askToFork, askToResume, askToRetry, mayRetry, previewOf } from "./repairs.js";
@@ -47,6 +50,7 @@ export const markedActions: Record<string, Action<RunSummaryOut>> = {
 export const RunButtons = ({ run }: { run: RunOut }) => (
   <>
     {!hasEnded(run) && mayWrite(run.ID) && <Button text="Tell…" run={() => askToTell(run)} />}
+    {requestsOf(run)[0] && mayWrite(run.ID) && <Button text="Ask…" run={() => askToRequest(run)} />}
     {mayRetry(run) && <Button text="Retry…" look="main" run={() => askToRetry(run)} />}
     {resume.fits(run) && mayWrite(run.ID) && <Button text="Resume…" run={() => askToResume(run)} />}
     <Buttons actions={endings} item={run} />
@@ -61,6 +65,20 @@ export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0]?.in
   }
   const text = "The signal stays in the inbox until the code reads it.";
   question.set({ title: `Tell ${ID}`, text, fields: { Inbox: inbox, "Value, as JSON": "true" }, run });
+}
+
+function requestsOf({ Now }: RunOut): string[] {
+  const received = Now.flatMap(({ Cases = [] }) => Cases).filter(({ Op }) => Op === "recv");
+  return received.flatMap(({ Chan, Inbox }) => requestNameIn(Chan, [Inbox]) ?? []);
+}
+
+function askToRequest(asked: RunOut): void {
+  async function run(Name: string, text: string) {
+    const { Data } = await post<AnsweredOut>(`${runPath(asked.ID)}/ask`, { Name, Data: valueOf(text) }, askWaitMs);
+    question.set({ title: `The answer to ${Name}`, text: <Tree value={Data} /> });
+  }
+  const fields = { Request: requestsOf(asked)[0] ?? "", "Value, as JSON": "null" };
+  question.set({ title: `Ask ${asked.ID}`, text: `It waits for: ${requestsOf(asked).join(", ")}.`, fields, run });
 }
 
 export function askToStart(type: string): void {

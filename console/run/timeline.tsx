@@ -90,9 +90,7 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
       )}
       <div class="stack">
         <div class="values">
-          <Values
-            of={{ Input: run.Input, Output: run.Output, Variables: run.Vars, "Values in streams": run.Streams }}
-          />
+          <Values of={valuesOf(run)} />
         </div>
         {tokens && <p>Tokens of all model calls: {tokensText(tokens)}.</p>}
         {Totals.length > 0 && (
@@ -123,3 +121,8 @@ const totalColumns: Columns<NonNullable<TimelineOut["Totals"]>[number]> = {
   Mean: ({ Count, Ms }) => timeSpan(Ms / Count),
   Total: ({ Ms }) => timeSpan(Ms),
 };
+
+function valuesOf({ Input, Output, Vars, Loops = {}, Streams }: Followed["run"]) {
+  const states = Object.entries(Loops).map(([op, state]) => [`State of loop ${op}`, state] as const);
+  return { Input, Output, Variables: Vars, ...Object.fromEntries(states), "Values in streams": Streams };
+}

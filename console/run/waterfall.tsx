@@ -107,10 +107,13 @@ function marksOf(stretch: Stretch, n: number): (Omit<Stretch, "from" | "to"> & {
 function label({ record }: RecordRow) {
   const { Status, Attempt = 1, Problem, Limit, Tokens } = record;
   const isMarked = Problem !== undefined && Problem !== "retrying";
+  // A tick at the name of a signal would say that the signal has come.
+  const isLate = record.Kind === "select" && record.Cases?.[record.Case ?? -1]?.Op === "time";
+  const glyph = isLate ? "timers" : Status;
   return (
     <span class="label" title={nameOf(record)}>
-      <Icon of={isMarked ? "problem" : Status} spoken />
-      <span class="name">{nameOf(record)}</span>
+      <Icon of={isMarked ? "problem" : glyph} spoken />
+      <span class="name">{isLate ? "timer" : nameOf(record)}</span>
       {isMarked ? (
         <small class="bad">{problemLabels[Problem]}</small>
       ) : record.By ? (

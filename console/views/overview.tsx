@@ -29,7 +29,7 @@ export function Overview() {
   const nodes = cluster?.Nodes;
   const { next } = useTimers(3);
   const troubles = nodes?.flatMap(troublesOf) ?? [];
-  const needs = things.length + troubles.length;
+  const needs = useSummary().needs + troubles.length;
   const isNew = counts.data?.total === 0 && mayWrite("");
   // The second and third step are still needed after the first.
   const wasNew = (useRef(false).current ||= isNew);
@@ -47,7 +47,7 @@ export function Overview() {
         text={
           isNew
             ? "Three lines, in any terminal. This page follows along."
-            : "Waiting is normal. Only what is stuck appears here."
+            : "Waiting is normal. Only what is stuck or has failed appears here."
         }
       />
       <div class="box stuck">

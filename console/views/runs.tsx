@@ -1,6 +1,6 @@
 /** The list of runs, with counts, filters that are kept in the address, and actions on marked rows. */
 import { useMemo } from "preact/hooks";
-import { parseDuration } from "../../protocol/duration.js";
+import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import type { RunSummaryOut } from "../../protocol/runs.js";
 import { pace, startAt, useLive } from "../data/live.js";
 import { route, runsUrl, runUrl, setQuery, urlWith } from "../data/route.js";
@@ -24,7 +24,7 @@ const periods = {
 
 /** A duration counts back from now. The node reads any other time, or says what is wrong with it. */
 function instant(text: string): number | string {
-  const agoMs = /^\d+$/.test(text) ? undefined : parseDuration(text);
+  const agoMs = /^\d+$/.test(text) || ambiguityOf(text) ? undefined : parseDuration(text);
   return agoMs === undefined ? text : Math.max(0, Math.floor(Date.now() - agoMs));
 }
 
@@ -50,8 +50,8 @@ export function Runs() {
   const counts = counted.error?.status ? undefined : counted.data;
   const { mark, bar } = useMarks(markedActions, "run");
   const Run = (run: RunSummaryOut) => [mark(run), <Process id={run.ID} to={runUrl(run.ID)} />];
-  const { things } = useSummary();
-  const needs = count(things.length, "thing needs you", "things need you");
+  const { needs } = useSummary();
+  const needsText = count(needs, "thing needs you", "things need you");
   const isFiltered = status !== "" || Object.values(query).some(Boolean);
   return (
     <>
@@ -59,7 +59,7 @@ export function Runs() {
         title={counts ? `${counts.text()} ${counts.total === 1 ? "run" : "runs"}` : "Runs"}
         text={`${status ? `The ${status} ones` : "All"}, ${order === "id" ? "by ID" : "latest change first"}.`}
       >
-        {things.length > 0 && <Link text={needs} to="#/overview" look="button bad" />}
+        {needs > 0 && <Link text={needsText} to="#/overview" look="button bad" />}
         {rights.get()?.Write.length !== 0 && <Button text="Start a run…" run={() => askToStart(type)} />}
       </Head>
       <div class="filters">

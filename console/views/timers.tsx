@@ -1,7 +1,7 @@
 /** What fires next: timers and schedules. */
 import type { StateOut } from "../../protocol/answers.js";
-import { namespaceOf } from "../../protocol/frozen/names.js";
-import { prefixOf, scheduleName } from "../../protocol/names.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
+import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
 import { schedules, type Timetable } from "../../sdk/schedules.js";
 import type { TimerOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
@@ -10,7 +10,7 @@ import { inNamespace, mayWrite, scopes } from "../data/session.js";
 import { Bars } from "../parts/bars.js";
 import { report } from "../parts/dialog.js";
 import { Process } from "../parts/names.js";
-import { Button, Head, Section } from "../parts/page.js";
+import { Button, Head, Link, Section } from "../parts/page.js";
 import { List, type Columns } from "../parts/table.js";
 import { Countdown, hourMs, moment, number } from "../parts/time.js";
 
@@ -24,8 +24,15 @@ const reasons = {
   delay: "its next attempt",
 };
 
+/** The timer of a schedule belongs to a message, whose key begins with the name of the schedule. */
+function timerName({ ID }: TimerOut) {
+  const [type, key = ""] = splitId(ID).id.split("/");
+  if (type !== messageName(scheduleName)) return <Process id={ID} />;
+  return <Link text={`schedule ${key.replace(/%2[5F]/g, decodeURIComponent)}`} to="#/timers" look="name" />;
+}
+
 export const timerColumns = {
-  Name: ({ ID }) => <Process id={ID} />,
+  Name: timerName,
   "Wakes for": ({ Kind, Select = "" }) => `${reasons[Kind]} ${Select}`,
   In: ({ At }) => <Countdown at={At} />,
   At: ({ At }) => moment(At),

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Failure, process, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { Failure, process, typed, worker, workflow, type WorkerOptions } from "../../../sdk/sdk.js";
 import { openShop } from "../../../src/cli/local/shop.js";
 import { needs } from "../../needs.js";
 import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
@@ -36,6 +36,35 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
       /Waits for the result of payment.1043\. payment.1043 ?does not go on: Step charge has failed/,
       "Situation",
     );
+  });
+
+  test("a run shows its loop state and its timers, answers a request, and loses its mark with the filter", async () => {
+    const requests = { add: { input: typed<number>(), output: typed<number>() } };
+    const seats = workflow("seats", { version: 1, requests }, async (p) => {
+      await p.select({ add: p.request("add"), late: p.after(0) });
+      await p.loop({ taken: 40 }, async ({ taken }, p) => {
+        const { value, reply } = await p.request("add");
+        reply(taken + value);
+        return { taken: taken + value };
+      });
+    });
+    work({ workflows: [seats] });
+    await client().start(seats, null, { id: "1" });
+    const page = await visit("run/seats/1");
+    await see(page, /timer.*State of loop 2 .*"taken": 40/);
+    await press(page, "Ask…");
+    await page.getByLabel("Value, as JSON").fill("2");
+    await press(page, "Ask");
+    await see(page, "The answer to add 42");
+    await press(page, "Close");
+
+    await go(page, "runs?q=seats/");
+    await page.getByLabel("Mark seats/1").check();
+    await press(page, "Terminate 1 run…");
+    await see(page, /Its callers get an error\. seats.1/);
+    await press(page, "Not now");
+    await go(page, "runs?status=paused");
+    await expect.poll(() => page.getByRole("button", { name: /^Terminate/ }).count()).toBe(0);
   });
 
   test("is a worker missing?", async () => {
