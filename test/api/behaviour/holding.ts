@@ -97,7 +97,7 @@ describe("§3 lock", () => {
     expect(text).toContain('"LastDetails":{"at":1.50}');
   });
 
-  test("For is clamped; what is no number is 400", async () => {
+  test("For is clamped; a text without a unit is 400", async () => {
     const id = unique("for");
     const held = await http.held(id);
     const beat = (For: unknown) => http.post(`${statePath(id)}/lock`, { Lock: held.Lock, For });

@@ -51,7 +51,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     work({ workflows: [seats] });
     await client().start(seats, null, { id: "1" });
     const page = await visit("run/seats/1");
-    await see(page, /timer.*State of loop 2 .*"taken": 40/);
+    await see(page, /timer.*State of loop 2 taken 40/);
     await press(page, "Ask…");
     await page.getByLabel("Value, as JSON").fill("2");
     await press(page, "Ask");
