@@ -48,10 +48,10 @@ export async function putState(exchange: Exchange): Promise<Reply> {
 const windowBytes = 4096;
 
 /** Without a store, no worker could pass on an event that fills a request, and all later events of its key would wait. */
-function checkEvent({ api }: Exchange, { id, send, ifEnded }: PutCommand): void {
+function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
   const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
   if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
-  if (ifEnded === undefined || send?.chan !== inboxChannel(id, eventInbox)) return;
+  if (send?.chan !== inboxChannel(id, eventInbox)) return;
   const advice = "Store it elsewhere and send its name, or start the nodes with --values-to URL";
   throw new SlctError("too_large", `An event of a batch or a debounce has at most ${bytesMax} bytes. ${advice}.`);
 }

@@ -17,8 +17,8 @@ import { memberOf, removeMember } from "./members.js";
 import { dropEnded, patienceMs, yieldOffer } from "./offer.js";
 import { release, spendLater } from "./place.js";
 import { boundOf, changePool, isExceeded, isStopped, openPool, opensAt, sealPool, type PoolDraft } from "./pool.js";
-import { arrive, currentNeed, pass, sendToWorker, stepBack, takerOf, withdrawTicket } from "./ticket.js";
-import { contestAt, nextInTurn, offerBehind, ticketOf } from "./turns.js";
+import { arrive, currentNeed, makeWay, pass, sendToWorker, stepBack, takerOf, withdrawTicket } from "./ticket.js";
+import { contestAt, nextInTurn, offerBehind, poolsOfStalled, ticketOf } from "./turns.js";
 import { poolId, type PoolId, type Ticket } from "./types.js";
 import type { Taker } from "./work.js";
 
@@ -90,6 +90,9 @@ function applyRest(txn: Txn, rest: Rest): void {
 }
 
 export function sealPools(txn: Txn): void {
+  // The deadline of a pool also depends on what its claims wait for.
+  for (const { id, changed } of [...txn.limits.pools.values()])
+    for (const other of changed ? poolsOfStalled(txn, id) : []) openPool(txn, other).changed = true;
   for (const pool of txn.limits.pools.values()) {
     if (!pool.changed) continue;
     const first = nextInTurn(txn, pool.id);
@@ -155,7 +158,7 @@ function takeOffer(txn: Txn, pool: PoolId, first: Row): boolean {
   const contest = contestAt(txn, pool);
   if (contest === undefined || contest.dueMs > txn.nowMs) return false;
   const { yields, checkedAtMs = -Infinity } = contest.rival;
-  if (yields === undefined || txn.nowMs < checkedAtMs + patienceMs.min) yieldOffer(txn, contest.state);
+  if (yields === undefined || txn.nowMs < checkedAtMs + patienceMs.min) makeWay(txn, contest);
   else sendToWorker(txn, contest.rival);
   return true;
 }

@@ -49,6 +49,18 @@ export function lastRow(txn: Txn, list: List, pool: PoolId): Row | undefined {
   return rowOf(prefix, txn.rows.before(`${prefix}~`));
 }
 
+/** Up to `max` rows whose keys have this beginning, from one end of their list. */
+export function someRows(txn: Txn, prefix: string, from: "first" | "last", max: number): Row[] {
+  const rows: Row[] = [];
+  for (let key: string | undefined = from === "first" ? prefix : `${prefix}~`; rows.length < max;) {
+    key = from === "first" ? txn.rows.after(key) : txn.rows.before(key);
+    const row = rowOf(prefix, key);
+    if (key === undefined || row === undefined) break;
+    rows.push(row);
+  }
+  return rows;
+}
+
 function rowOf(prefix: string, key: string | undefined): Row | undefined {
   if (!key?.startsWith(prefix)) return undefined;
   return { position: key.slice(prefix.length), seq: Number(key.slice(-pad(0).length)) };

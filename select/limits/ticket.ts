@@ -18,7 +18,7 @@ import { beginOffer, dropEnded, inherit, isOffered, yieldOffer } from "./offer.j
 import { isInCode } from "./pause.js";
 import { addPlace, release, releaseOf } from "./place.js";
 import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
-import { overdueFor, waitsForOtherTypes } from "./turns.js";
+import { overdueFor, waitsForOtherTypes, type Overdue } from "./turns.js";
 import { isShared, poolId, shareOf, type Ticket } from "./types.js";
 import type { Taker } from "./work.js";
 
@@ -56,11 +56,16 @@ function findsRoom(txn: Txn, { id }: Draft, need: Need): boolean {
   for (let yields = 0; yields < yieldsMax; yields++) {
     const waitingWeight = waitsForOtherTypes(txn, pool.id, id) ? 0 : pool.waitingWeight;
     if (!isFull({ ...pool, waitingWeight }, need, txn.nowMs)) return true;
-    const overdue = overdueFor(txn, pool.id, id);
+    const overdue = isShared(pool.id) ? overdueFor(txn, pool.id, id) : undefined;
     if (overdue === undefined || overdue.dueMs > txn.nowMs) return false;
-    yieldOffer(txn, overdue.state);
+    makeWay(txn, overdue);
   }
   return false;
+}
+
+export function makeWay(txn: Txn, { state, claim }: Overdue): void {
+  if (claim) sendToWorker(txn, claim);
+  else yieldOffer(txn, state);
 }
 
 /** The ticket with what offers need. */

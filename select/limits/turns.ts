@@ -7,9 +7,10 @@ import { invariant } from "../../protocol/frozen/invariant.js";
 import { peekState } from "../draft.js";
 import { keys } from "../keys.js";
 import type { Txn } from "../txn.js";
-import type { StateId } from "../types.js";
-import { firstInLane, firstRow, firstsOfLanes, laneOf, lastInLane, type LaneRow, type Row } from "./lists.js";
-import type { PoolId, Ticket } from "./types.js";
+import type { Need, StateId } from "../types.js";
+import { firstInLane, firstRow, firstsOfLanes, laneKey, laneOf, lastInLane, listKey, someRows } from "./lists.js";
+import type { LaneRow, Row } from "./lists.js";
+import { isShared, poolId, type PoolId, type Ticket } from "./types.js";
 
 export function ticketOf(txn: Txn, { seq }: Row): Ticket {
   const ticket = txn.get<Ticket>(keys.ticket(seq));
@@ -48,29 +49,58 @@ export function offerBehind(txn: Txn, pool: PoolId, first: Row): StateId | undef
   return worst && worst.position > first.position ? stateOf(txn, worst) : undefined;
 }
 
-/** The offer that yields from `dueMs` on, because no worker has come for its type. */
+/** A run that makes way from `dueMs` on, because no worker has come for its type. */
 export interface Overdue {
   readonly state: StateId;
   readonly dueMs: number;
+  /** It has no offer here, but a claim. At a later limit, it waits behind a run of its type that no worker has seen. */
+  readonly claim?: Ticket;
 }
 
-/** The offer that a take of this state gets next. Of a lane, the worst one yields, so that the lane keeps its order. */
+/** Takes of one list that are looked at for their claims. */
+const claimsMax = 16;
+
+/** Who makes way next for a take of this state. Of a lane, the worst one does, so that the lane keeps its order. */
 export function overdueFor(txn: Txn, pool: PoolId, state: StateId): Overdue | undefined {
-  const others = firstsOfLanes(txn, "offers", pool).filter(({ lane }) => lane !== laneOf(state));
-  const all = others.map((best) => ({
+  const claims = someRows(txn, listKey("claims", pool), "last", claimsMax)
+    .map((row) => ticketOf(txn, row))
+    .filter(({ yields }) => yields !== undefined)
+    .map((claim) => ({ state: claim.state, dueMs: stalledFromMs(txn, claim), claim }));
+  const offers = firstsOfLanes(txn, "offers", pool).map((best) => ({
     state: stateOf(txn, lastInLane(txn, "offers", pool, best.lane) ?? best),
-    dueMs: peekState(txn, stateOf(txn, best))?.offer?.dueMs ?? Infinity,
+    dueMs: dueMsOf(txn, best),
   }));
-  return all.sort((one, other) => one.dueMs - other.dueMs)[0];
+  const others = [...claims, ...offers].filter((one) => laneOf(one.state) !== laneOf(state) && one.dueMs < Infinity);
+  return others.sort((one, other) => one.dueMs - other.dueMs)[0];
 }
 
-/** The best take whose type has no open offer at this pool, and the offer of another type that stands in its way. */
+function stalledFromMs(txn: Txn, { needs, ranks, state }: Ticket): number {
+  const pool = poolId(needs[ranks.length - 1] as Need);
+  const unseen = [firstInLane(txn, "turns", pool, laneOf(state)), firstInLane(txn, "offers", pool, laneOf(state))];
+  return Math.min(...unseen.map((row) => (row ? dueMsOf(txn, row) : Infinity)));
+}
+
+function dueMsOf(txn: Txn, row: LaneRow): number {
+  return peekState(txn, stateOf(txn, row))?.offer?.dueMs ?? Infinity;
+}
+
+/** The shared pools at which takes have claims while they wait here behind a run that no worker has seen. */
+export function poolsOfStalled(txn: Txn, pool: PoolId): PoolId[] {
+  const unseen = [...firstsOfLanes(txn, "turns", pool), ...firstsOfLanes(txn, "offers", pool)];
+  const lists = unseen.map(({ lane }) => (isShared(pool) ? laneKey("lanes", pool, lane) : listKey("queue", pool)));
+  const tickets = lists.flatMap((list) => someRows(txn, list, "first", claimsMax)).map((row) => ticketOf(txn, row));
+  return tickets.flatMap(({ needs, ranks }) => needs.slice(0, ranks.length - 1).map(poolId)).filter(isShared);
+}
+
+/** The best take whose type has no open offer at this pool, and the run of another type that stands in its way. */
 export function contestAt(txn: Txn, pool: PoolId): (Overdue & { readonly rival: Ticket }) | undefined {
-  const head = freeHeads(txn, pool).find(({ lane }) => firstInLane(txn, "offers", pool, lane) === undefined);
-  if (head === undefined) return undefined;
-  const rival = ticketOf(txn, head);
-  const overdue = overdueFor(txn, pool, rival.state);
-  return overdue && { ...overdue, rival };
+  const heads = freeHeads(txn, pool).filter(({ lane }) => firstInLane(txn, "offers", pool, lane) === undefined);
+  const contests = heads.flatMap((head) => {
+    const rival = ticketOf(txn, head);
+    const overdue = overdueFor(txn, pool, rival.state);
+    return overdue ? { ...overdue, rival } : [];
+  });
+  return contests.sort((one, other) => one.dueMs - other.dueMs)[0];
 }
 
 function byPosition(one: Row, other: Row): number {

@@ -134,6 +134,7 @@ test("an event that almost fills a request is refused, or gets a window of its o
   expect((await failureOf(windows.add(client, "k", "x".repeat(4 * 2 ** 20 - 1000)))).code).toBe("too_large");
   await windows.add(client, "k", Array<number>(49_950).fill(0));
   await windows.add(client, "k", "small");
+  await cluster.advance("5s");
   expect(await windowsOf(client)).toMatchObject([{ input: "small" }]);
   expect((await client.listRuns({ status: "failed" })).Runs).toMatchObject([{ Type: "w" }]);
 });
