@@ -42,7 +42,10 @@ export class Namespace {
 
   /** A body with the names that the service uses. An empty name stays empty, so that the service refuses it. */
   global<T>(body: T): T {
-    return this.#prefix === "" ? body : (renamed(body, (name) => name && this.#prefix + name) as T);
+    // `For` is a name only in answers. In a request it is a duration.
+    const rename = (name: string, member: string) =>
+      name === "" || /^for$/i.test(member) ? name : this.#prefix + name;
+    return this.#prefix === "" ? body : (renamed(body, rename) as T);
   }
 
   /** An answer with the names that the application uses. */
@@ -79,8 +82,8 @@ export class Namespace {
   }
 }
 
-function renamed(value: unknown, rename: (name: string) => string, member = ""): unknown {
-  if (typeof value === "string") return names.test(member) ? rename(value) : value;
+function renamed(value: unknown, rename: (name: string, member: string) => string, member = ""): unknown {
+  if (typeof value === "string") return names.test(member) ? rename(value, member) : value;
   if (typeof value !== "object" || value === null || values.test(member)) return value;
   if (Array.isArray(value)) return value.map((item) => renamed(item, rename, member));
   const members = Object.entries(value as Record<string, unknown>);

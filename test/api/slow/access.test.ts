@@ -248,7 +248,14 @@ describe("fields", () => {
       "Bound.Period",
       "Limit.Period",
     ],
-    ...["BatchItem.RequestId", "LinesItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
+    ...[
+      "BatchItem.RequestId",
+      "LinesItem.RequestId",
+      "LockBody.Lock",
+      "LockBody.For",
+      "HolderBody.Lock",
+      "PauseBody.Reason",
+    ],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],
   ];
