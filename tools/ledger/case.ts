@@ -73,6 +73,8 @@ export interface Wait {
   readonly time: Duration;
   /** Its timer is a `p.deadline`, and not a `p.after`. */
   readonly isDeadline?: boolean | undefined;
+  /** The code sleeps for this time after it has made its timer, and before it selects. */
+  readonly first?: Duration | undefined;
 }
 
 /** A `fixed` ID is the same in a run and its forks, and a `drawn` one is a `p.uuid()`. */
@@ -95,8 +97,12 @@ export type Statement =
   | { readonly kind: "ask" }
   /** It charges, and then draws a UUID. */
   | { readonly kind: "uuid" }
-  /** It throws a TypeError until the correction is deployed. */
-  | { readonly kind: "bug" }
+  /** It reads the clock, charges, and reads it again. */
+  | (Effect & { readonly kind: "clock" })
+  /** A branch books each signal in a step, until the scope around it has slept for this time. */
+  | { readonly kind: "listen"; readonly time: Duration }
+  /** It throws a TypeError until the correction is deployed: at once, through a `finally`, or in a function that it awaits later. */
+  | { readonly kind: "bug"; readonly way?: "finally" | "unawaited" | undefined }
   /** It starts a child, executes `body`, and then awaits the child unless that is detached. */
   | {
       readonly kind: "spawn";

@@ -83,6 +83,8 @@ export async function startDesk({ client, sdk, played, history }: Stage): Promis
 }
 
 async function listener(stage: Stage, kind: "signal" | "request", number?: number): Promise<Run | undefined> {
-  const listens = ({ Type }: Run) => isWorkflowName(Type) && uses(stage.played.program, kind, [Type]);
+  const kinds = kind === "signal" ? ([kind, "listen"] as const) : [kind];
+  const listens = ({ Type }: Run) =>
+    isWorkflowName(Type) && kinds.some((one) => uses(stage.played.program, one, [Type]));
   return nth((await stage.look()).filter(isOpen).filter(listens), number);
 }

@@ -67,7 +67,7 @@ function drawDefinition(style: Style, middle: Block): Definition {
     concurrency: dice.maybe(limitChance, dice.pick([1, 1, 2])),
     rate: dice.maybe(limitChance / 2, dice.pick([1, 2])),
     isKeyed: dice.flag(limitChance / 2),
-    timeout: theme.outwaitsRetention ? undefined : dice.maybe(0.1, dice.pick(["3m", "15m"])),
+    timeout: theme.outwaitsRetention ? undefined : dice.maybe(theme.timeoutChance ?? 0.1, dice.pick(["3m", "15m"])),
   };
 }
 
@@ -86,7 +86,7 @@ function drawBlock(style: Style, nesting: readonly Kind[]): Block {
   return Array.from({ length: dice.pick([1, 1, 2]) }).flatMap(() => [
     ...dice.some(0.2, drawSleep(dice)),
     drawStatement(style, dice.maybe(0.15, "charge") ?? dice.pick(leaves), []),
-    ...dice.some<Statement>(bugChance, { kind: "bug" }),
+    ...dice.some<Statement>(bugChance, { kind: "bug", way: dice.maybe(0.4, dice.pick(["finally", "unawaited"])) }),
   ]);
 }
 
@@ -112,7 +112,11 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
     case "signal":
     case "request":
     case "approval":
-      return { kind, time: dice.pick(["5m", "20m"]), isDeadline: dice.flag(0.3) };
+      return drawWait(style, kind);
+    case "clock":
+      return { kind, ...drawEffect(style, 0.3) };
+    case "listen":
+      return { kind, time: dice.pick(["1m", "10m"]) };
     case "ask":
     case "uuid":
     case "bug":
@@ -142,6 +146,11 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
     case "try":
       return { kind, body: block() };
   }
+}
+
+function drawWait({ dice, theme }: Style, kind: "signal" | "request" | "approval"): Statement {
+  const isDeadline = dice.flag(theme.deadlineChance ?? 0.3);
+  return { kind, time: dice.pick(["5m", "20m"]), isDeadline, first: dice.maybe(isDeadline ? 0.5 : 0, "2m") };
 }
 
 function drawCharge(style: Style): Statement & { readonly kind: "charge" } {

@@ -52,7 +52,7 @@ function drawByTheme(dice: Dice): Omit<Case, "seed"> {
 
 function drawStory(dice: Dice, theme: Theme, program: Program): Action[] {
   const inputs: Scene = [
-    ...(uses(program, "signal") ? (["tell"] as const) : []),
+    ...(uses(program, "signal") || uses(program, "listen") ? (["tell"] as const) : []),
     ...(uses(program, "approval") ? (["approve"] as const) : []),
     ...(uses(program, "request") ? (["ask"] as const) : []),
   ];

@@ -44,9 +44,19 @@ export type Report =
   | { readonly is: "begin"; readonly tenant: string }
   | { readonly is: "result"; readonly receipt: string; readonly isDeferred: boolean }
   /** A wait has ended. It has no value if its timer has won. */
-  | { readonly is: "wait"; readonly kind: "signal" | "request" | "approval"; readonly value: string | undefined }
+  | {
+      readonly is: "wait";
+      readonly kind: "signal" | "request" | "approval";
+      readonly value: string | undefined;
+      /** Its timer was not due before this time. */
+      readonly dueMs: number;
+    }
+  /** The code has read its clock, `after` the charge with this receipt. */
+  | { readonly is: "time"; readonly nowMs: number; readonly after?: string }
+  /** A step has booked a signal. */
+  | { readonly is: "booked"; readonly value: string; readonly key: string }
   | { readonly is: "draw"; readonly uuid: string; readonly after: string }
-  | { readonly is: "use"; readonly kind: "take" | "ask" };
+  | { readonly is: "use"; readonly kind: "take" | "ask" | "bug" };
 
 export interface Reporter {
   readonly path: string;

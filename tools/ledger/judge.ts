@@ -11,6 +11,7 @@ import { inputRules } from "./rules/inputs.js";
 import { limitRules } from "./rules/limits.js";
 import { queueRules } from "./rules/queues.js";
 import { refundRules } from "./rules/refunds.js";
+import { timeRules } from "./rules/time.js";
 
 const rules = {
   ...chargeRules,
@@ -19,6 +20,7 @@ const rules = {
   ...dryRunRules,
   ...limitRules,
   ...queueRules,
+  ...timeRules,
   ...endRules,
 };
 

@@ -70,6 +70,8 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
       return [event.isStopped ? "main is stopped" : "the stop of main ends"];
     case "scheduled":
       return [`a schedule with the overlap ${event.overlap} is set`];
+    case "booked":
+      return `${event.path} books "${event.value}"`;
     case "told":
       return [`${event.run.ID} is told "${event.value}"`];
     case "asked":
@@ -96,6 +98,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "result":
     case "draw":
     case "use":
+    case "time":
     case "audit":
     case "escaped":
       return [];

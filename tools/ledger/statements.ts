@@ -6,6 +6,7 @@
  */
 import type { Case as SelectCase, ProcessRef } from "../../sdk/client.js";
 import type { ProcessContext, StepContext, WorkflowContext } from "../../sdk/sdk.js";
+import { limitMs } from "../../sdk/values/duration.js";
 import type { Block, ChildId, Effect, Statement, StatementOf, Undo } from "./case.js";
 import type { Order, Output, Report } from "./history.js";
 
@@ -29,6 +30,8 @@ export interface Outside {
 export interface Code extends Outside {
   readonly version: number;
   readonly hasBug: boolean;
+  /** Then the code avoids what such a worker cannot bear. */
+  readonly hasEarlierWorker: boolean;
   readonly numbers: ReadonlyMap<Statement, number>;
   readonly child: ProcessRef<Input, Output> | undefined;
   readonly bill: ProcessRef<Order, string>;
@@ -106,8 +109,11 @@ async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
     case "uuid":
       return draw(statement, frame);
     case "bug":
-      if (code.hasBug) throw new TypeError("a bug");
-      return null;
+      return bug(statement, frame);
+    case "clock":
+      return readClock(statement, frame);
+    case "listen":
+      return listen(statement, frame);
     case "scope":
       return scope(statement, frame);
     case "map":
@@ -203,10 +209,12 @@ async function waitFor<Got extends { readonly ok: boolean; readonly value?: unkn
 ): Promise<Got | undefined> {
   const { p, code } = frame;
   const late = statement.isDeadline ? p.deadline(statement.time) : p.after(statement.time);
+  const dueMs = p.now() + limitMs(statement.time);
+  if (statement.first !== undefined) await p.sleep(statement.first);
   const fired = await p.select({ wanted, late });
   const got = fired.tag === "late" ? undefined : (fired as unknown as Got);
   const value = got?.value as string | undefined;
-  code.report({ is: "wait", kind: statement.kind, value }, p.info.id, pathOf(statement, frame));
+  code.report({ is: "wait", kind: statement.kind, value, dueMs }, p.info.id, pathOf(statement, frame));
   return got;
 }
 
@@ -244,6 +252,54 @@ async function draw(statement: Statement, frame: Frame): Promise<Output> {
   const after = await step(orderOf("charge", path, {}, frame), frame);
   code.report({ is: "draw", uuid: p.uuid(), after }, p.info.id, path);
   return after;
+}
+
+async function bug(statement: StatementOf<"bug">, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  const throwIfFaulty = () => {
+    if (!code.hasBug) return;
+    code.report({ is: "use", kind: "bug" }, p.info.id, pathOf(statement, frame));
+    throw new TypeError("a bug");
+  };
+  const way = code.hasEarlierWorker ? undefined : statement.way;
+  if (way === "finally") {
+    try {
+      throwIfFaulty();
+      await p.step("locked", () => null);
+    } finally {
+      await p.step("unlock", () => null);
+    }
+  } else if (way === "unawaited") {
+    const early = Promise.resolve().then(throwIfFaulty);
+    await p.sleep("1s");
+    await early;
+  } else throwIfFaulty();
+  return null;
+}
+
+async function readClock(statement: StatementOf<"clock">, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  const path = pathOf(statement, frame);
+  code.report({ is: "time", nowMs: p.now() }, p.info.id, path);
+  const after = await step(orderOf("charge", path, statement, frame), frame);
+  code.report({ is: "time", nowMs: p.now(), after }, p.info.id, path);
+  return after;
+}
+
+async function listen(statement: StatementOf<"listen">, frame: Frame): Promise<Output> {
+  const { code } = frame;
+  const path = pathOf(statement, frame);
+  const book = async (p: WorkflowContext) => {
+    for (;;) {
+      const value = (await p.inbox("note")) as string;
+      await p.step("book", ({ idempotencyKey: key }) => code.report({ is: "booked", value, key }, p.info.id, path));
+    }
+  };
+  await frame.p.scope((p) => {
+    if (!code.hasEarlierWorker) void p.go(book);
+    return p.sleep(statement.time);
+  });
+  return null;
 }
 
 function scope({ body, timeout, isShielded }: StatementOf<"scope">, frame: Frame): PromiseLike<Output> {

@@ -20,6 +20,9 @@ export interface Theme {
   /** The chance that a charge inside the blocks fails. Default 0.3. */
   readonly failChance?: number;
   readonly bugChance?: number;
+  /** The chances that a workflow has a timeout, and that a wait has a deadline. Default 0.1 and 0.3. */
+  readonly timeoutChance?: number;
+  readonly deadlineChance?: number;
   /** The chance that a worker dies at one of the first writes of the story. */
   readonly crashChance?: number;
   /** The chance that a workflow has a concurrency or a rate. */
@@ -111,12 +114,10 @@ const debts: Theme = {
 const bugs: Theme = {
   nestings: [[], [], ["loop"]],
   leaves: ["signal", "signal", "signal", "approval"],
-  undoChances: [0],
+  undoChances: [0, 0, 1],
   bugChance: 1,
-  scenes: [
-    ["terminate", "reset"],
-    ["terminate", "deploy", "reset"],
-  ],
+  timeoutChance: 0.4,
+  scenes: [["cancel"], ["terminate", "reset"], ["terminate", "deploy", "reset"]],
 };
 
 const takes: Theme = {
@@ -141,6 +142,14 @@ const inputs: Theme = {
     ["fork"],
     ["outage", "tell", "reset"],
   ],
+};
+
+const time: Theme = {
+  nestings: [[], ["loop"], ["loop"], ["go"], ["loop", "go"], ["map"]],
+  leaves: ["clock", "clock", "listen", "listen", "signal", "approval"],
+  undoChances: [0, 0.6],
+  deadlineChance: 0.8,
+  scenes: [["outage", "tell"], ["outage", "tell"], ["outage", "approve"], ["crash"], ["outage", "reset"], ["retry"]],
 };
 
 const retention: Theme = {
@@ -193,6 +202,7 @@ const shares: readonly (readonly [Theme, number])[] = [
   [fanOut, 3],
   [compensations, 3],
   [inputs, 2],
+  [time, 3],
   [takes, 3],
   [limits, 2],
   [objects, 1],

@@ -56,6 +56,39 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     story: [start, { do: "tell", count: 2 }],
     falsify: withOutput("signal 1", "signal 1"),
   },
+  "booked-twice": {
+    program: main({ kind: "loop", body: [{ kind: "listen", time: "1m" }] }),
+    story: [start, { do: "outage", actions: 1 }, { do: "tell", count: 2, thenWait: "4m" }],
+    falsify: (event) => (event.is === "booked" ? { ...event, value: "signal 1" } : undefined),
+  },
+  "clock-jumps": {
+    program: { ...main({ kind: "clock", seconds: 20 }, { kind: "sleep", time: "1m" }), alwaysReplays: true },
+    story: [start],
+    falsify: (event) => (event.is === "time" ? { ...event, nowMs: event.atMs } : undefined),
+  },
+  "clock-stands": {
+    program: main({ kind: "sleep", time: "1m" }, { kind: "clock" }),
+    story: [start],
+    falsify: (event) => (event.is === "time" ? { ...event, nowMs: 0 } : undefined),
+  },
+  "deadline-early": {
+    program: main({ kind: "approval", time: "5m", isDeadline: true }),
+    story: [
+      { do: "outage", actions: 1 },
+      { do: "start", thenWait: "25m" },
+    ],
+    falsify: (event) => (event.is === "wait" ? { ...event, atMs: event.atMs - 60_000 } : undefined),
+  },
+  "deadline-wins": {
+    program: main({ kind: "signal", time: "5m", isDeadline: true, first: "2m" }),
+    story: [start, { do: "outage", actions: 1 }, { do: "tell", thenWait: "25m" }],
+    falsify: (event) => (event.is === "wait" ? { ...event, value: undefined } : undefined),
+  },
+  "interruption-ignored": {
+    program: main({ kind: "charge" }, { kind: "bug", way: "finally" }),
+    story: [start],
+    claims: { timeout: "3m" },
+  },
   "answer-untrue": {
     program: main({ kind: "request", time: "5m" }),
     story: [start, { do: "ask" }],

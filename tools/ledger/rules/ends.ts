@@ -49,7 +49,7 @@ function* runStaysBroken(facts: Facts): Iterable<string> {
  * a worker of 0.4.0 has stored, and other runs can wait behind that. So the end of the runs is promised only without such waits.
  */
 function hasEarlierWaits(facts: Facts): boolean {
-  return facts.all("use").some(({ worker }) => worker.release !== "today");
+  return facts.all("use").some(({ kind, worker }) => kind !== "bug" && worker.release !== "today");
 }
 
 /**

@@ -9,6 +9,7 @@ export const inputRules = {
   "signal-lost": signalLost,
   "signal-order": signalOrder,
   "input-twice": inputTwice,
+  "booked-twice": bookedTwice,
   "answer-untrue": answerUntrue,
   "approval-lost": approvalLost,
   "approval-stale": approvalStale,
@@ -23,7 +24,8 @@ function* signalLost(facts: Facts): Iterable<string> {
       (wait) => wait.run === run.ID && runOf(wait.path) === run.path,
     );
     const read = lastOfEach(waits, ({ path }) => path).map(({ value }) => value);
-    const kept = [...read, ...inputsOf(done).map(({ input }) => input), ...done.unread];
+    const booked = facts.all("booked").map(({ value }) => value);
+    const kept = [...read, ...booked, ...inputsOf(done).map(({ input }) => input), ...done.unread];
     for (const told of before(facts.all("told"), done)) {
       if (!isSameRun(told.run, run) || kept.includes(told.value) || facts.isDropped("signal", run.ID, told, done))
         continue;
@@ -49,6 +51,13 @@ function* inputTwice(facts: Facts): Iterable<string> {
     const values = [...inputsOf(done).map(({ input }) => input), ...done.unread];
     for (const [value] of repeats(values, (one) => one)) yield `${done.run.ID} has got ${JSON.stringify(value)} twice`;
   }
+}
+
+/** A signal that a stopped branch returns is booked with one key. Only a repair can have it booked again. */
+function* bookedTwice(facts: Facts): Iterable<string> {
+  for (const [first, second] of repeats(facts.all("booked"), ({ value }) => value))
+    if (first.key !== second.key && facts.verbsAt(first.path, first, second).length === 0)
+      yield `"${first.value}" is booked with two keys`;
 }
 
 /** The caller of a request gets the answer to its own question, and is not told that nobody took a request that the code took. */
