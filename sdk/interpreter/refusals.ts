@@ -231,7 +231,7 @@ const smallResultMax = 64 * 1024;
 
 /** What a worker stores before it leaves: the results of steps, and the attempts that it has lost. */
 export function rescueOf(run: Run, loss: Loss): Request {
-  const data = { ...rescuedData(run, loss), ...(hasThrownBug(run) && { threw: true as const }) };
+  const data = rescuedData(run, loss);
   // Published values may be why the last commit was too much.
   if (run.trouble.isTooMuch) return plainRequestOf(new Map(), data);
   const { published, streams, lastAttempt = 0, publishing } = loss.outgoing;
@@ -278,7 +278,15 @@ export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
     if (isAtMostOnce(step)) ended.set(op, lostEntry(step, why));
     else retries.set(op, lostRetry(run, step, { attempt, why }, retries.get(op)));
   }
-  return { ...data, turn: run.turns + 1, ended: [...ended.values()], moreRetries: undefined, ...packRetries(retries) };
+  const threw = hasThrownBug(run) && { threw: true as const };
+  return {
+    ...data,
+    ...threw,
+    turn: run.turns + 1,
+    ended: [...ended.values()],
+    moreRetries: undefined,
+    ...packRetries(retries),
+  };
 }
 
 function channelOf(effect: Effect): string | undefined {

@@ -6,6 +6,7 @@
  * code then asks for exactly the recorded operations, and ends with that very error, they were the way out of the bug.
  */
 import { readAs } from "../../protocol/format.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { Operation } from "../../protocol/operation.js";
 import type { RunningData } from "../../protocol/run.js";
 import { withDropped } from "./gaps.js";
@@ -70,7 +71,7 @@ export function withoutWayOut(
     partial: { selects: [] },
     turn: stored.turn + 1,
   };
-  if (run.unreplayed) return undefined;
+  if (run.unreplayed && run.unreplayed.op !== cancelSelect) return undefined;
   if (thrown) {
     const asked = [...turns.keys()];
     const first = asked.slice(asked.indexOf(thrown.op)).filter((op) => turns.get(op) === turns.get(thrown.op));
@@ -84,7 +85,9 @@ export function withoutWayOut(
   const journal = data.journal.toSpliced(at, 1, ...iteration.journal);
   const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
   const first = [...turns.keys()].filter((op) => turns.get(op) === loop.op);
-  return without(run, { ...data, journal, loops }, followersOf(turns, first));
+  const gaps = data.gaps &&
+    data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
+  return without(run, { ...data, journal, loops, ...gaps }, followersOf(turns, first));
 }
 
 /** These operations, and all that the code has asked for because of their results. */
@@ -97,5 +100,9 @@ function followersOf(turns: Probe["turns"], first: readonly string[]): ReadonlyS
 function without(run: Run, data: RunningData, ops: ReadonlySet<string>): RunningData {
   const dropped = data.journal.filter(({ op }) => ops.has(op));
   const journal = data.journal.filter(({ op }) => !ops.has(op));
-  return { ...withDropped(run, data, dropped), journal, minRelease: "0.5" };
+  const gaps = data.gaps && {
+    ...data.gaps,
+    at: data.journal.slice(0, data.gaps.at).filter(({ op }) => !ops.has(op)).length,
+  };
+  return { ...withDropped(run, data, dropped), ...(gaps && { gaps }), journal, minRelease: "0.5" };
 }

@@ -20,6 +20,7 @@ import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
+import { isBreak, probeWayOut } from "./broken.js";
 import type { Holder } from "./holder.js";
 import { settingsFor } from "./opening.js";
 import type { Runtime } from "./runtime.js";
@@ -130,6 +131,17 @@ async function childrenOf(
 
 /** Runs the code without effects, until it fits what it gets. @throws SlctError if it does not fit the part that must stay */
 export async function probe(settings: Settings): Promise<Run> {
+  try {
+    return await probeUntilFitting(settings);
+  } catch (error) {
+    // The run may have ended behind the `finally` of a bug.
+    const data = settings.data.threw && isBreak(error) && (await probeWayOut(settings, []));
+    if (!data) throw error;
+    return probe({ ...settings, data });
+  }
+}
+
+async function probeUntilFitting(settings: Settings): Promise<Run> {
   const once = async (data: RunningData, mayHaveBegun = settings.mayHaveBegun) => {
     const runner = await Runner.open({ ...settings, data, mayHaveBegun, isProbe: true });
     runner.close();

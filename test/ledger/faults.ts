@@ -32,6 +32,16 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "a run that is cancelled behind the finally of its bug cannot compensate": {
+    broke: "run-stays-broken",
+    program: main(refundable(), { kind: "bug", way: "finally" }),
+    story: [start, { do: "cancel" }],
+  },
+  "a run that times out behind the finally of its bug cannot compensate": {
+    broke: "no-way-out",
+    program: { main: { body: [refundable(), { kind: "bug", way: "finally" }], timeout: "15m" } },
+    story: [start],
+  },
   "a rolling deployment changes the order at a limit": {
     broke: "limit-order",
     program: { main: { body: [charge(), sleep("5s")], concurrency: 1 }, secondWorker: "today" },

@@ -1,6 +1,7 @@
 /**
  * When all is fixed, each run can be brought to its end. So a repair that is always refused does not pass.
  */
+import { uses } from "../case.js";
 import { before, type Facts, type Rule } from "../facts.js";
 import { isOpen, owes, type Run } from "../history.js";
 
@@ -54,7 +55,7 @@ function hasEarlierWaits(facts: Facts): boolean {
 
 /**
  * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
- * nothing is owed or deleted, and no step with `attempts: 1` was aborted.
+ * nothing is owed or deleted, no step with `attempts: 1` was aborted, and no worker of 0.4.0 has dropped the signals of a loop.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -68,7 +69,9 @@ function* retryRefused(facts: Facts): Iterable<string> {
     );
     const isWhole = !sightings.some(owes) && sightings.every(({ ID }) => runs.some((one) => one.ID === ID));
     const isAtRest = !runs.some(isOpen) || (refusal as { code?: string }).code !== "busy";
-    if (isUntouched && isWhole && isAtRest && !hasAbortedOnce(facts))
+    const mayLackSignals =
+      facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && facts.all("told").length > 0;
+    if (isUntouched && isWhole && isAtRest && !mayLackSignals && !hasAbortedOnce(facts))
       yield `the plain retry of ${run.ID} is refused: ${refusal.message}`;
   }
 }

@@ -29,6 +29,8 @@ function* signalLost(facts: Facts): Iterable<string> {
     for (const told of before(facts.all("told"), done)) {
       if (!isSameRun(told.run, run) || kept.includes(told.value) || facts.isDropped("signal", run.ID, told, done))
         continue;
+      // The refusal has said that a loop has not kept its signals, so no dry run could list them.
+      if (facts.isForced(run.path, told, done) && facts.hasMetEarlierWorker(run.ID)) continue;
       yield `"${told.value}" of ${run.ID} is neither read, nor unread, nor dropped by a dry run`;
     }
   }

@@ -22,7 +22,11 @@ function* clockJumps(facts: Facts): Iterable<string> {
     const isBroken = facts
       .all("use")
       .some(({ kind, run, atMs }) => kind === "bug" && run === first.run && atMs === first.atMs);
-    if (first.nowMs === second.nowMs || isBroken || facts.verbsAt(first.path, first, second).length > 0) continue;
+    const verbs = facts.verbsAt(first.path, beginning, second);
+    const isRepaired = verbs.some(
+      ({ index, atMs }) => index > first.index || (first.nowMs <= atMs && atMs <= second.nowMs),
+    );
+    if (first.nowMs === second.nowMs || isBroken || isRepaired) continue;
     yield `the clock at ${first.path} has moved by ${second.nowMs - first.nowMs} ms in a replay`;
   }
 }
