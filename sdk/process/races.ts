@@ -1,7 +1,11 @@
 /**
- * Tells a receive that it has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these two
+ * Withdraws a receive that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these two
  * functions are replaced during a turn.
  */
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { isPromiseOf } from "../../protocol/names.js";
+import { onlyReceive } from "../../protocol/operation.js";
+import { newScope, withdrawLoser, type Open, type Run, type Scope } from "../interpreter/for-code.js";
 import { Swap } from "./swap.js";
 
 /** A case has this member if it wants to know that a race with it is over. */
@@ -25,3 +29,33 @@ export const raceSwaps = ["race", "any"].map(
         },
     ),
 );
+
+/** What a case knows of the races that it is in. */
+export interface Race {
+  /** How often the code has awaited it, and how many of those were races that are over. */
+  listeners: number;
+  lost: number;
+  /** The scope that numbers its next select. */
+  scope: Scope;
+  /** Its first operation, and its last select. */
+  op?: string;
+  open?: Open;
+}
+
+/** A receive that has lost a race must not take a value that nothing reads. If the code awaits it later, it waits again. */
+export function withdrawAfterRace(race: Race, run: Run): boolean {
+  const { op, open, scope } = race;
+  race.lost += 1;
+  if (op === undefined || open === undefined || race.lost < race.listeners || !takesValue(run, open)) return false;
+  const again = newScope(`${op}.0.0`, scope.thread, scope);
+  again.count = race.lost - 1;
+  if (!withdrawLoser(run, open, `${again.path}.${race.lost}`)) return false;
+  race.scope = again;
+  return true;
+}
+
+/** The result of a run or of a promise stays in its channel, so a wait for that loses nothing. */
+function takesValue({ origin }: Run, open: Open): boolean {
+  const chan = open.kind === "select" ? onlyReceive(open) : undefined;
+  return chan != null && resultOwner(chan) === undefined && !isPromiseOf(origin.id, String(chan));
+}

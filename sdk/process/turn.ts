@@ -175,8 +175,9 @@ async function turn(begin: () => void, escapes: Escapes, guard?: Guard): Promise
   let failure: { readonly error: unknown } | undefined;
   await new Promise<void>((resolve) => {
     queueTask(() => {
-      if (watched) startWatching(guard);
+      // The guard comes last, because it looks at the caller of its replacements.
       if (immediate) release = catchEscapes(escapes);
+      if (watched) startWatching(guard);
       for (const swap of raceSwaps) swap.apply();
       try {
         begin();
@@ -186,8 +187,8 @@ async function turn(begin: () => void, escapes: Escapes, guard?: Guard): Promise
     });
     queueTask(() => {
       for (const swap of raceSwaps) swap.undo();
-      release?.();
       const error = watched ? stopWatching() : undefined;
+      release?.();
       if (error) failure ??= { error };
       resolve();
     });

@@ -13,7 +13,6 @@ import {
   refusalOf,
   resultOf,
   selectsMax,
-  withdrawLoser,
   type Open,
   type Scope,
 } from "../interpreter/for-code.js";
@@ -27,7 +26,8 @@ import { nameOf } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
 import { selectOf, take } from "../values/take.js";
-import { afterRace } from "./races.js";
+import { refuseLoser, throwIfLoser } from "./losers.js";
+import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js";
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
@@ -115,44 +115,15 @@ export function awaitable<Outcome, T>(
     );
     return promise;
   };
-  const endRace = () => {
-    if (withdrawAfterRace(race, instance)) promise = undefined;
-  };
-  const both: Case<Outcome> & Awaitable<T> = Object.assign(
-    {},
-    one,
-    one.label.startsWith("recv ") && { [afterRace]: endRace },
-    {
-      then: (onValue, onError) => begun().then(onValue, onError),
-      catch: (onError) => begun().catch(onError),
-      finally: (onEnd) => begun().finally(onEnd),
-    } satisfies Awaitable<T>,
-  );
+  const both: Case<Outcome> & Awaitable<T> = Object.assign({}, one, {
+    then: (onValue, onError) => begun().then(onValue, onError),
+    catch: (onError) => begun().catch(onError),
+    finally: (onEnd) => begun().finally(onEnd),
+    [afterRace]: () => {
+      if (withdrawAfterRace(race, instance.run)) promise = undefined;
+    },
+  } satisfies Awaitable<T> & Racing);
   return both;
-}
-
-/** What a case knows of the races that it is in. */
-interface Race {
-  /** How often the code has awaited it, and how many of those were races that are over. */
-  listeners: number;
-  lost: number;
-  /** The scope that numbers its next select. */
-  scope: Scope;
-  /** Its first operation, and its last select. */
-  op?: string;
-  open?: Open;
-}
-
-/** A receive that has lost a race must not take a value that nothing reads. If the code awaits it later, it waits again. */
-function withdrawAfterRace(race: Race, { run }: Instance): boolean {
-  const { op, open, scope } = race;
-  race.lost += 1;
-  if (op === undefined || open === undefined || race.lost < race.listeners) return false;
-  const again = newScope(`${op}.0.0`, scope.thread, scope);
-  again.count = race.lost - 1;
-  if (!withdrawLoser(run, open, `${again.path}.${race.lost}`)) return false;
-  race.scope = again;
-  return true;
 }
 
 /** A select that waits again, because the schema has refused a value. Its waits are numbered below its first operation. */
@@ -171,8 +142,7 @@ export async function selectIn<C extends Cases>(
   const { run } = instance;
   const entries = Object.entries(some);
   const own = entries.filter((entry): entry is [string, Running<unknown>] => isRunning(entry[1]));
-  const stopped = own.map(([, one]) => losers.get(one)).find((error) => error !== undefined);
-  if (stopped) throw stopped();
+  for (const [, one] of own) throwIfLoser(one);
   const ended = new Set<string>();
   const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
   const bodies = bodiesOf(scope, instance, others, again);
@@ -216,23 +186,6 @@ export async function selectIn<C extends Cases>(
   if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
   const selected = firstReading(inner, instance, received);
   return selected instanceof Promise ? recorded(inner, instance, selected, received) : selected;
-}
-
-/** The steps, branches and maps that a select has stopped, each with its error. */
-const losers = new WeakMap<object, () => Error>();
-
-/** It never ends, so it is a bug to wait for it from now on. Code that waits for it already is left as it is. */
-function refuseLoser(loser: Running<unknown>): void {
-  const what = loser.label.startsWith("step ") ? `The ${loser.label}` : `p.${loser.label}`;
-  const advice =
-    loser.label === "map"
-      ? "To answer requests or read signals while it runs, wait for those in p.go"
-      : "To let it continue, wait for the other cases in p.go, or start it as a child";
-  const errorOf = () => new Error(`${what} has lost a select, which has stopped it. ${advice}`);
-  losers.set(loser, errorOf);
-  const then: PromiseLike<unknown>["then"] = (onValue, onError) => Promise.reject(errorOf()).then(onValue, onError);
-  // `await` calls the `then` of a promise only if that has another constructor.
-  Object.assign(loser, { then, constructor: Object });
 }
 
 /** The case that has fired, if it is a declared signal or request. */

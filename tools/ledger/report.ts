@@ -71,7 +71,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "scheduled":
       return [`a schedule with the overlap ${event.overlap} is set`];
     case "booked":
-      return `${event.path} books "${event.value}"`;
+      return [`${event.path} books "${event.value}"`];
     case "told":
       return [`${event.run.ID} is told "${event.value}"`];
     case "asked":

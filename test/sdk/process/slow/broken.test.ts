@@ -10,7 +10,7 @@ import {
   type ProcessContext,
 } from "../../../../sdk/sdk.js";
 import type { StandardSchema } from "../../../../sdk/values/channel.js";
-import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
@@ -40,7 +40,7 @@ function bug(): void {
 async function start(code: Code, options: object = {}, codec: ReturnType<typeof encrypted>[] = []) {
   const job = workflow("job", { version: 1, ...options }, (p) => code(p as unknown as ProcessContext));
   const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
-  quietWorker({ workflows: [job], activities, codec, warn: (text) => void warnings.push(text) });
+  quietWorker({ workflows: [job], activities, codec, guard: "warn", warn: (text) => void warnings.push(text) });
   const run = await cluster.newClient({ codec }).start(job, null, { id: "1" });
   await cluster.advance("5s");
   return run;
@@ -251,6 +251,13 @@ describe("the worker survives", () => {
       expect(warnings.join()).toContain("nothing has awaited an error of its code: declined");
     },
   );
+
+  test("a timer of the program that throws, which pauses its run", async () => {
+    const run = await start(() => new Promise(() => setTimeout(bug)));
+    await until(() => warnings.some((text) => text.includes("a bug")));
+    await cluster.untilQuiescent();
+    expect((await run.get()).Problem?.Code).toBe("bug");
+  });
 
   const { proxy, revoke } = Proxy.revocable({}, {});
   revoke();
