@@ -60,6 +60,7 @@ export class MemoryNode implements Node {
   readonly #store = readable(this.view);
   readonly #inspector: queries.Inspector;
   #cancelTimer: () => void = () => undefined;
+  #isBusy = false;
   #index = 0;
   #nowMs = 0;
 
@@ -85,6 +86,11 @@ export class MemoryNode implements Node {
   /** Requests that wait: polls, sends and receives, watches, reads of the feed. */
   get parked(): number {
     return this.#polls.count + this.#plain.count + this.#feed.count;
+  }
+
+  /** Work is due at once, such as the next portion of a deletion. It needs no move of time, so no timer shows it. */
+  get isBusy(): boolean {
+    return this.#isBusy;
   }
 
   /**
@@ -179,6 +185,7 @@ export class MemoryNode implements Node {
 
   close(): void {
     this.#cancelTimer();
+    this.#isBusy = false;
     this.#polls.close();
     this.#plain.close();
     this.#feed.close();
@@ -219,6 +226,7 @@ export class MemoryNode implements Node {
   #arm(): void {
     this.#cancelTimer();
     const next = this.#due.first;
+    this.#isBusy = next !== undefined && dueOf(next) <= this.#time.wallMs();
     if (next === undefined) return;
     this.#cancelTimer = this.#time.after(dueOf(next) - this.#time.wallMs(), () => this.#expire());
   }

@@ -227,7 +227,7 @@ export class TestCluster {
       await nextTurn();
       const running = this.#awaitedRuns();
       const requests = this.#memory.active + this.#held - this.#node.parked;
-      const isIdle = requests <= 0 && !this.time.isBusy;
+      const isIdle = requests <= 0 && !this.#node.isBusy;
       quiet = isIdle && (running === 0 || this.#store?.isAwaited) ? quiet + 1 : 0;
       // The other program reports its real time, because only it knows when a debugger has stopped it.
       if (!isRemote && isIdle && quiet === 0) this.addRealTime(Math.min(realMs() - beganMs, turnMsMax));

@@ -35,18 +35,11 @@ export class VirtualTime implements Time, Clock {
   #nowMs = beginMs;
   readonly #timers = new Sorted(isBefore);
   readonly #patient = new Sorted(isBefore);
-  #pending = 0;
 
   readonly now = (): number => this.#nowMs;
   readonly wallMs = this.now;
   readonly nowMs = this.now;
-  readonly soon = (run: () => void): void => {
-    this.#pending += 1;
-    soon(() => {
-      this.#pending -= 1;
-      run();
-    });
-  };
+  readonly soon = (run: () => void): void => void soon(run);
   readonly after = (ms: number, run: () => void): (() => void) => this.#set(this.#timers, ms, run);
 
   readonly every = (ms: number, run: () => void): (() => void) => {
@@ -69,11 +62,6 @@ export class VirtualTime implements Time, Clock {
     ...{ wallMs: this.now, nowMs: this.now, every: this.every, soon: this.soon },
     after: (ms, run) => this.#set(this.#patient, ms, run),
   };
-
-  /** @internal Whether a timer or other work is due at once. It needs no move of time, so it is not in {@link nextMs}. */
-  get isBusy(): boolean {
-    return this.#pending > 0;
-  }
 
   /** When the next timer is due. */
   get nextMs(): number | undefined {

@@ -2,7 +2,6 @@
  * Reads the query and the headers of a request. Numbers out of range are clamped; a text that is not a number is
  * refused.
  */
-import { parseDuration } from "../../protocol/duration.js";
 import type { IncomingMessage } from "node:http";
 import { nearest } from "../../protocol/near.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -89,12 +88,9 @@ export const ranges = {
   limit: { min: 1, max: 1000, default: 100 },
 } as const satisfies Record<string, Range>;
 
-/** A duration with its unit, or seconds with decimals, as milliseconds. */
+/** A time in seconds, decimals allowed, as milliseconds. */
 export function msOf(query: Query, name: "wait" | "lease" | "delay" | "older"): number {
-  const text = query.get(name) ?? "";
-  const hasUnit = parseDuration(text) !== undefined;
-  const seconds = hasUnit ? afterMs(text, name) / 1000 : numberOf(query, name, ranges[name]);
-  return Math.round(clamp(seconds, ranges[name]) * 1000);
+  return Math.round(numberOf(query, name, ranges[name]) * 1000);
 }
 
 /** `For` of a lease: a duration with its unit, or seconds. */

@@ -1,8 +1,8 @@
 /**
- * Every duration of the API can have a unit. A bare number gets a warning where its field has two meanings.
+ * Every duration in a body can have a unit. A bare number gets a warning where its field has two meanings.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { leaseMsOf, msOf } from "../../api/wire/query.js";
+import { leaseMsOf } from "../../api/wire/query.js";
 import { process } from "../../sdk/sdk.js";
 import { createTestCluster } from "../../testkit/testing.js";
 
@@ -29,12 +29,12 @@ test.each([
 });
 
 test.each([
-  ["90", 90_000],
+  [90, 90_000],
   ["90s", 90_000],
   ["1m30s", 90_000],
   ["2h", 3_600_000],
 ])("a lease of %s lasts %d ms", (text, ms) => {
-  expect([msOf(new Map([["lease", text]]) as never, "lease"), leaseMsOf(Number(text) || text)]).toEqual([ms, ms]);
+  expect(leaseMsOf(text)).toBe(ms);
 });
 
 test("the SDK causes no such warning", async () => {

@@ -131,20 +131,6 @@ test("advance lets a start arrive first that is still being encoded", async () =
   expect(await client.result(await starting, { wait: 0 })).toBe("Hello you");
 });
 
-test("time waits for work that is due at once, such as the deletion of a journal in portions", async () => {
-  const cluster = createTestCluster();
-  onTestFinished(() => cluster.close());
-  const times: number[] = [];
-  const portion = (left: number) => {
-    if (left > 0) cluster.time.after(0, () => portion(left - 1));
-    else cluster.time.after(1000, () => times.push(cluster.time.now() - begin));
-  };
-  const begin = cluster.time.now();
-  portion(50);
-  await cluster.advance("1h");
-  expect(times).toEqual([1000]);
-});
-
 test.each(["at once", "while its run sleeps", "after its run has ended"])("a worker stops %s", async (when) => {
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
