@@ -95,6 +95,18 @@ export const corrections: readonly Correction[] = [
     why: "A retry blocked while a child compensated, and then gave up. It is now accepted, and the run waits for the child.",
     tests: testsOf("0.4.0", { "test/runs/repeated-children.test.ts": ["a retry waits for a short compensation"] }),
   },
+  {
+    kind: "contradicted its manual",
+    why: "A run that a worker without its version released lost its turn at a limit. It now keeps its place for a minute.",
+    tests: testsOf("0.4.0", {
+      "test/sdk/limits/definitions.test.ts": ["in cluster version 3 > a run that no worker can run blocks no other"],
+    }),
+  },
+  {
+    kind: "contradicted its manual",
+    why: "Tasks of HTTP workers could begin at twice their rate. A task whose worker reports nothing now counts a second later.",
+    tests: testsOf("0.4.0", { "test/api/tasks.test.ts": ["limits > a rate counts a failed attempt and a lost one"] }),
+  },
 ];
 
 /** A break of the promise to earlier programs that is known and not yet mended. */
