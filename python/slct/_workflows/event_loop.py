@@ -215,7 +215,7 @@ class EventLoop(asyncio.AbstractEventLoop):
         return self._set(timer, {"After": _milliseconds(delay)} if delay <= DELAY_MAX else {"Recv": None})
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
-        """A time that the code has just computed is a delay, as in `asyncio.timeout`. It starts when a worker gets here."""
+        """A time that the code has just computed is a delay, as in `asyncio.timeout`. It starts at this call."""
         delay = when - self._execution.now / 1000
         if self._execution.has_read_clock or delay > DELAY_MAX:
             return self.call_later(delay, callback, *args, context=context)
