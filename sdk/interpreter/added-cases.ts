@@ -36,6 +36,22 @@ export function withOldTimers(run: Run, open: OpenSelect): void {
   Object.assign(open, { cases, heirs });
 }
 
+/**
+ * The stored select could not see a value for an added case, which may have come before its timer fired.
+ * @returns whether the result is dropped, so that the service decides again, between all cases
+ */
+export function decidesAgain(run: Run, { Select, Op }: ResultOut): boolean {
+  const select = run.open.get(Select);
+  if (Op !== caseOps.time || select?.kind !== "select" || !run.origin.hasTimely) return false;
+  const { heirs, cases } = select;
+  const addsReceive = heirs !== undefined && cases.some((one, at) => one.Op === caseOps.recv && !heirs.includes(at));
+  // Only a put-back takes the result out of the state, and makes the ID of the select free.
+  if (!addsReceive || run.arrived.size > 1 || run.open.awake.size > 0) return false;
+  run.registered.delete(Select);
+  select.heirs = undefined;
+  return true;
+}
+
 /** The result as the open select of the code knows it. */
 export function resultForCode({ open }: Run, result: ResultOut): ResultOut {
   const select = open.get(result.Select);

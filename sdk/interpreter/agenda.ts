@@ -22,7 +22,7 @@ import {
 } from "../../protocol/run.js";
 import { interruptionError } from "../../protocol/start.js";
 import { readError, writeError } from "../values/errors.js";
-import { entryForCode, resultForCode } from "./added-cases.js";
+import { decidesAgain, entryForCode, resultForCode } from "./added-cases.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { clockAfter, newMoment } from "./clock.js";
@@ -226,7 +226,7 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
     // The run has ended without this result. A signal in it is unread.
     const isNew = registered.delete(Select) && journal.get(Select) === undefined && !journal.isPast(Select, loops);
     if (isNew && Op === 1 && Ok && isInboxOf(origin.id, String(Chan))) takeover.keep(result);
-  } else return record(run, resultForCode(run, result));
+  } else if (!decidesAgain(run, result)) return record(run, resultForCode(run, result));
   return undefined;
 }
 

@@ -59,6 +59,22 @@ describe.for<[string, CasesOf]>([
     expect(await result()).toBe("plan 1, pause 6");
   });
 
+  test("gets a signal that came before the timer, although the run moves only after both", async () => {
+    await waiting();
+    await cluster.client.tell("job/1", "pause", null);
+    await cluster.advance("10m");
+    deploy(2, cases);
+    expect(await result()).toMatch(/^plan 1, pause/);
+  });
+
+  test("leaves the timer its result if the signal came after it", async () => {
+    await waiting();
+    await cluster.advance("10m");
+    await cluster.client.tell("job/1", "pause", null);
+    deploy(2, cases);
+    expect(await result()).toMatch(/^plan 1, due/);
+  });
+
   test("leaves an old case its result", async () => {
     await waiting();
     await cluster.client.tell("job/1", "plan", null);
