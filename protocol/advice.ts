@@ -42,7 +42,7 @@ const hints: Readonly<Partial<Record<RunProblemOut["Code"], string>>> = {
   no_worker: "If no worker will come, terminate the run.",
   no_version: "To continue with another version, reset the run to a step, or deploy that version with migrate.",
   code_changed: "To continue with the new code, reset the run to the changed operation.",
-  bug: "A resumed run repeats no finished step.",
+  bug: "A resumed run repeats no finished step from before the bug. If a catch or finally has undone one since, reset the run.",
   too_large: "If neither the code nor the limit can change, terminate the run.",
   given_back: "The run continues by itself once the cause is gone.",
   refused: "A resumed run sends its commit again.",

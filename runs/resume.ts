@@ -9,6 +9,9 @@ import type { RepairOptions } from "./repair.js";
 import type { Service } from "./service.js";
 import { endedError, hasEnded, resume } from "./states.js";
 
+const forgetsWayOut =
+  "If the bug has passed a catch or finally, the run forgets their steps and may execute them again. If they have undone earlier work, reset the run instead.";
+
 /** @throws `not_found`, `ended`, `busy` */
 export async function resumeRun(service: Service, id: string, given: RepairOptions = {}): Promise<RetryOut> {
   const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("resume", given.requestId) };
@@ -19,7 +22,7 @@ export async function resumeRun(service: Service, id: string, given: RepairOptio
       throw service.error("ended", `${id} is being terminated. Repeat the termination to finish it.`);
     if (status !== "paused") return { Resumed: await isRepeated(service, state, options.requestId) };
     const repair = newRepair(service, "resume", options);
-    if (options.isDryRun) return {};
+    if (options.isDryRun) return seen.run?.threw ? { Warnings: [forgetsWayOut] } : {};
     if (await service.has("atomicChanges")) await amend(service, seen, { patch: {}, repair }, options.requestId);
     else await resume(service, id, options.requestId);
     return {};

@@ -240,8 +240,10 @@ export function rescueOf(run: Run, loss: Loss): Request {
 
 /** Whether the code has met a bug after an operation, which a `finally` may have asked for: see way-out.ts. */
 export function hasThrownBug(run: Run): boolean {
-  const { phase, given, origin } = run;
-  if (phase.is !== "broken" || phase.error.code !== "bug" || origin.isPinned || moveOf(run)) return false;
+  const { phase, given, origin, stored, unstored } = run;
+  // A run that was started by its name stays free for the next version, as long as it has done nothing.
+  const isUntouched = origin.isPinned && stored.data === origin.data && unstored.ended.size === 0;
+  if (phase.is !== "broken" || phase.error.code !== "bug" || isUntouched || moveOf(run)) return false;
   return given !== undefined && isOperation(given.op) && !isBuiltIn(origin.process);
 }
 

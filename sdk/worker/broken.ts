@@ -13,7 +13,7 @@ import type { ResultOut, StateOut } from "../../protocol/answers.js";
 import { readData } from "../../protocol/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../protocol/names.js";
-import { caseOps } from "../../protocol/operation.js";
+import { caseOps, nameIn } from "../../protocol/operation.js";
 import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../protocol/run.js";
 import { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
@@ -91,9 +91,18 @@ export async function dropWayOut(
   const settings = await settingsFor(state, stored, holder, runtime);
   const data = await probeWayOut(settings, await readResults(coding, state.Results));
   if (data === undefined) return undefined;
+  const kept = new Set(data.journal.map(({ op }) => op));
+  const finished = [...settings.data.journal, ...(settings.data.ended ?? [])];
+  const dropped = finished.flatMap(({ op, is }) => (kept.has(op) ? [] : (nameIn(is) ?? [])));
+  if (dropped.length > 0) settings.log.lines.warn(droppedText([...new Set(dropped)]));
   // Workers ignore the result of a timer that no step waits for.
   const Add = [{ ID: retrySelect(startSelect, 0), Cases: [{ Op: caseOps.default }] }];
   return { ...(await rewritten(data, settings.data.journal, coding)), Add };
+}
+
+function droppedText(names: readonly string[]): string {
+  const what = `the run forgets what a catch or finally has executed after its bug: ${names.join(", ")}`;
+  return `${what}. The effects stay, and the code may execute them again with new idempotency keys`;
 }
 
 /** @returns the data without the way out of the bug, if the run has taken one */

@@ -205,6 +205,22 @@ describe("a bug that has passed through finally", () => {
   });
 
   test.for<[string, Code]>([
+    ["in its first turn", locked(unlock)],
+    ["after a wait", (p) => p.sleep("1s").then(() => locked(unlock)(p))],
+  ])("of a run that was started by its name, %s, is corrected and resumed", async ([, code]) => {
+    const job = workflow("job", { version: 1 }, (p) => code(p as unknown as ProcessContext));
+    quietWorker({ workflows: [job] });
+    const run = await cluster.client.start(workflow("job"), null, { id: "1" });
+    await cluster.advance("5s");
+    hasBug = false;
+    expect((await cluster.client.resumeRun(run.id, { dryRun: true })).Warnings?.[0]).toContain("catch or finally");
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "lock unlock charge unlock"]);
+    expect(keys[2]).not.toBe(keys[1]);
+  });
+
+  test.for<[string, Code]>([
     ["is before it", (p) => step(p, "new")],
     ["has its error caught", (p) => step(p, "new").catch(() => null)],
   ])("does not drop finished work for a new step that %s", async ([, added]) => {
