@@ -140,7 +140,7 @@ export class Runner {
       for (let between; (between = instance.turns.takeBetween());) await this.#turn(await between);
       for (let thrown = instance.takeError(); thrown && !isOver(run); thrown = instance.takeError()) {
         const { error, handle } = thrown;
-        if (!handle && isOutcome(error) && !run.isReplay) run.warnings.add(unawaitedText);
+        if (!handle && isOutcome(error)) instance.settings.log.lines.warn(unawaitedText);
         await this.#turn(() => (handle ? handle(error) : void this.#fail(error, false)));
       }
     }
