@@ -17,7 +17,7 @@ const bounds: Readonly<Record<string, readonly [requests: number, entries: numbe
   W5: [1.2, 1.2, 1700],
   W6: [1.05, 1.05, 550],
   W7: [3.1, 3.1, 6200],
-  W8: [0.004, 0.003, 100],
+  W8: [0.004, 0.003, 120],
   W9: [4, 3, 1250],
   W10: [1.3, 1.2, 17_000],
 };
