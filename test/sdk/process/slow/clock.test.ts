@@ -16,9 +16,9 @@ beforeEach(() => {
 
 const minutesOf = (ms: number) => Math.round((ms - beganMs) / minuteMs);
 const slowStep = (p: ProcessContext) =>
-  p.step("slow", ({ attempt, retryAfter }) => {
-    retryAfter("10m");
-    if (attempt === 1) throw new Error("busy");
+  p.step("slow", (step) => {
+    step.retryAfter("10m");
+    if (step.attempt === 1) throw new Error("busy");
   });
 const untilDeadline = async (p: ProcessContext) => minutesOf((await p.select({ late: p.deadline("5m") })).at);
 

@@ -119,7 +119,11 @@ test("a worker of 0.3.0 drops the names of inboxes, and continues runs that hold
   expect(await dataOf("job/2")).toMatchObject({ queued: { names: ["acme/shop"] } });
   const Limits = [{ Kind: "concurrency", Value: "1", Key: "code" }];
   const stored = await client.getState("slct.limit/~def/job");
-  expect(stored.Data).toEqual({ definitions: 1, list: [{ Type: "job", Version: "1", Limits }] });
+  expect(stored.Data).toEqual({
+    definitions: 1,
+    list: [{ Type: "job", Version: "1", Limits }],
+    declarers: [expect.objectContaining({ Version: "1" })],
+  });
   await cluster.complete(today.stop());
 
   deploy("0.3.0", code, {}, options);
