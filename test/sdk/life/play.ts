@@ -105,6 +105,13 @@ async function* ending(stage: Stage): AsyncIterable<Violation> {
     yield* await checkLabel(stage.client, account.id);
   }
   for (const id of new Set(model.repairs.map(({ id }) => id))) yield* await checkRepairs(stage.client, model, id);
+  await settleDebts(stage);
   await cluster.advance("15 days");
   yield* await checkLeftovers(cluster.client, model);
+}
+
+/** A run that has timed out with broken code may owe, and then it stays until an operator retries it with corrected code. */
+async function settleDebts({ cluster, client }: Stage): Promise<void> {
+  const { Runs } = await client.listRuns({ status: "owed", limit: 1000 });
+  for (const { ID } of Runs) await cluster.complete(client.retry(ID));
 }
