@@ -24,6 +24,11 @@ interface Session {
   readonly cut: () => void;
 }
 
+/** A result that the host could not store comes again with a later time, and is still the same question. */
+function withoutTimes(name: string, value: unknown): unknown {
+  return name === "At" ? undefined : value;
+}
+
 export class Cutter {
   cuts = 0;
   readonly #api: string;
@@ -74,7 +79,7 @@ export class Cutter {
       const start = Turns?.[0]?.[0]?.Start;
       if (Is === "session") this.#sessions.set(Session, { questions, cut });
       if (start) runs.set(Run, start.ID);
-      const about = ID ?? `${runs.get(Run)} ${JSON.stringify(Turns)}`;
+      const about = ID ?? `${runs.get(Run)} ${JSON.stringify(Turns, withoutTimes)}`;
       if (Is === "attempt" || Replay === false) questions.set(N, `${String(headers["slct-worker"])} ${about}`);
     });
   }
