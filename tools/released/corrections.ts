@@ -107,6 +107,16 @@ export const corrections: readonly Correction[] = [
     why: "Tasks of HTTP workers could begin at twice their rate. A task whose worker reports nothing now counts a second later.",
     tests: testsOf("0.4.0", { "test/api/tasks.test.ts": ["limits > a rate counts a failed attempt and a lost one"] }),
   },
+  {
+    kind: "hung",
+    why: "A run behind a circle waited for ever without a finding. It now has the finding `stuck`.",
+    tests: testsOf("0.4.0", { "test/runs/place.test.ts": ["in cluster version 3 > a limit is no finding"] }),
+  },
+  {
+    kind: "hung",
+    why: "A cancellation did not end a run that a bug had paused, so the chat had to terminate it. It is now cancelled.",
+    tests: testsOf("0.4.0", { "test/e2e/chat/history.test.ts": ["the next message starts after a bug"] }),
+  },
 ];
 
 /** A break of the promise to earlier programs that is known and not yet mended. */

@@ -94,6 +94,7 @@ export const notPublic: readonly TestRule[] = [
       ...testsOf("0.4.0", {
         "test/sdk/limits/releases.test.ts": ["three releases share "],
         "test/sdk/process/ending.test.ts": ["loops > keep what the body returns"],
+        "test/sdk/schedules-upgrade.test.ts": ["a schedule in version 2 stores this between two messages"],
       }),
     ],
   },

@@ -238,7 +238,7 @@ test("the next message starts after a bug, and after a deployment that has left 
     "tool-pay output-available",
     "Done.",
   ]);
-  expect(await statuses()).toEqual(["terminated", "terminated", "completed"]);
+  expect(await statuses()).toEqual(["cancelled", "terminated", "completed"]);
 });
 
 test("the server follows what a page removes, and refuses a page that has not seen the last turn", async () => {
