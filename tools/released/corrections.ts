@@ -110,7 +110,10 @@ export const corrections: readonly Correction[] = [
   {
     kind: "hung",
     why: "A run behind a circle waited for ever without a finding. It now has the finding `stuck`.",
-    tests: testsOf("0.4.0", { "test/runs/place.test.ts": ["in cluster version 3 > a limit is no finding"] }),
+    tests: [
+      ...testsOf("0.3.0", { "test/runs/place.test.ts": ["a limit is no finding"] }),
+      ...testsOf("0.4.0", { "test/runs/place.test.ts": ["in cluster version 3 > a limit is no finding"] }),
+    ],
   },
   {
     kind: "hung",

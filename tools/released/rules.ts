@@ -86,10 +86,12 @@ export const notPublic: readonly TestRule[] = [
       ...testsOf("0.3.0", {
         "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
         "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
+        "test/sdk/process/ending.test.ts": ["loops > keep what the body returns"],
         "test/sdk/process/leaving.test.ts": [
           "channels of processes that are forgotten > are deleted with the last",
           "channels of processes that are forgotten > so that another process",
         ],
+        "test/sdk/schedules-upgrade.test.ts": ["a schedule in version 2 stores this between two messages"],
       }),
       ...testsOf("0.4.0", {
         "test/sdk/limits/releases.test.ts": ["three releases share "],
