@@ -275,13 +275,13 @@ describe("the worker survives", () => {
     expect((await run.get()).Problem?.Code).toBe("bug");
   });
 
-  const { proxy, revoke } = Proxy.revocable({}, {});
+  const { proxy, revoke } = Proxy.revocable(new Error("gone"), {});
   revoke();
   const getter = Object.defineProperty(new Error("x"), "cause", { get: bug });
 
   test.for<[string, Code, string]>([
     ["a microtask that throws", (p) => Promise.resolve(queueMicrotask(bug)).then(() => p.sleep("1h")), "a bug"],
-    ["a revoked proxy", () => Promise.reject(proxy as Error), "cannot be read"],
+    ["a revoked proxy", () => Promise.reject(proxy), "cannot be read"],
     ["a getter that throws in a loop", (p) => p.loop(0, () => Promise.reject(getter)), "cannot be read"],
   ])("%s, which pauses its run", async ([, code, text]) => {
     const run = await start(code);
