@@ -90,7 +90,7 @@ export interface StoredDefinitions {
   readonly declarers?: readonly Declarers[] | undefined;
 }
 
-/** Who has declared the limits of one definition (runs/declarers.ts). */
+/** The workers that have declared the limits of one definition: see runs/declarers.ts. */
 export interface Declarers extends DefinitionName {
   /** Fingerprints of the limits that it has had before. */
   readonly replaced: readonly string[];

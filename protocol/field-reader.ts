@@ -26,7 +26,7 @@ export class FieldReader {
   readonly #kept = new Uint8Array(keptMax);
   #length = 0;
   readonly #levels: Level[] = [];
-  /** What is wanted of the current value. If that is nothing, the value is left out. */
+  /** The part of the current value that the caller needs. The reader skips a value of which it needs nothing. */
   #wanted: Paths;
   /** Objects and lists that are open within a value that is left out. */
   #depth = 0;

@@ -18,7 +18,7 @@ import { rescuedData, withGiven, type Loss } from "./refusals.js";
 import { requestOf, type Request, type Setting } from "./request.js";
 import { isBuiltIn, type Run } from "./run.js";
 
-/** What is left of a broken run. */
+/** The data and results from which a worker ends a run whose code it cannot execute. */
 export interface Wreck {
   /** Its journal lacks `added`. It may lack more if that is stored apart. */
   readonly data: RunningData;

@@ -144,7 +144,7 @@ export interface Run {
   readonly mayHaveBegun: MayHaveBegun;
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
-  /** See unused.ts: the values of branches that are being stopped, by their receives, and the steps that go on, by branch. */
+  /** A branch that is being stopped may hold a value, and a later step may continue its step: see unused.ts. */
   readonly held: Map<string, HeldValue>;
   readonly resumed: Map<string, ResumedStep[]>;
   /** For the log of the worker. The runner takes them. */
