@@ -68,11 +68,15 @@ function confirmed(place: Place): Place {
   return { as, ...shareOf(place), seq, ...(evict && { evict }), ...(deadlineKey !== undefined && { deadlineKey }) };
 }
 
-/** The state is handed out. A new place is stale if its limit has been lowered too far since the take. */
+/**
+ * The state is handed out. A new place is stale if its limit has been lowered too far since the take. But a run whose worker has
+ * died with a valid place may have begun, so it keeps that place.
+ */
 export function deliverPlaces(txn: Txn, { now }: Draft): void {
   now.places &&= now.places.map((place) => {
     const { phase, isRevocable } = place;
     if (phase === undefined) return place;
+    if (phase === "delivered" && !place.isStale && place.seq === now.offer?.seq) return place;
     const isStale = isExceeded(openPool(txn, poolId(place)), place, txn.nowMs);
     return {
       ...confirmed(place),

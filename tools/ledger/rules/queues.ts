@@ -2,7 +2,7 @@
  * Runs pass a limit in their order, and none begins while an operator has stopped its workflow.
  */
 import { between, type Facts, type Rule } from "../facts.js";
-import type { EventOf, Moment } from "../history.js";
+import type { EventOf } from "../history.js";
 
 export const queueRules = {
   "limit-order": limitOrder,
@@ -50,12 +50,15 @@ function* priorityIgnored(facts: Facts): Iterable<string> {
   }
 }
 
-/** Only a worker can know that its code has lost a stopped limit, so this is not asked of one of 0.4.0. */
+/**
+ * Only a worker can know that its code has lost a stopped limit, so this is not asked of one of 0.4.0. A worker that has died
+ * before the stop may have had the run already. Nobody can know whether it had begun that.
+ */
 function* stopIgnored(facts: Facts): Iterable<string> {
-  const isStoppedAt = ({ atMs, index }: Moment) => {
-    const last = facts.all("stop").findLast((stop) => stop.index < index);
-    return last?.isStopped === true && last.atMs < atMs;
-  };
-  for (const { id, begin } of begunRuns(facts))
-    if (begin.worker.release === "today" && isStoppedAt(begin)) yield `${id} has begun while its workflow was stopped`;
+  for (const started of begunRuns(facts)) {
+    const { id, begin } = started;
+    const stop = facts.all("stop").findLast(({ index }) => index < begin.index);
+    if (begin.worker.release !== "today" || !stop?.isStopped || stop.atMs === begin.atMs) continue;
+    if (between(facts.all("died"), started, stop).length === 0) yield `${id} has begun while its workflow was stopped`;
+  }
 }
