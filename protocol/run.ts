@@ -425,6 +425,8 @@ export interface Received {
   readonly lostValues?: number | undefined;
   /** The types of the children that these iterations have left without a result. A rewind searches for them by that. */
   readonly childTypes?: readonly string[] | undefined;
+  /** The last promises whose values these iterations have read. A rewind opens them again, and lists them in its dry run. */
+  readonly promises?: readonly string[] | undefined;
 }
 
 /** What an entry has for the timeline. No replay depends on it. Times are unix ms, by the clock of the worker. */

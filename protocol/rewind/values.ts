@@ -6,8 +6,8 @@
  */
 import type { ResultOut } from "../answers.js";
 import { replyKeyIn } from "../ask.js";
-import { readAs } from "../format.js";
-import { isPrivateTo } from "../names.js";
+import { closedChannelOf, readAs } from "../format.js";
+import { isPrivateTo, isPromiseOf } from "../names.js";
 import { caseOps, parseLabel } from "../operation.js";
 import { childKey } from "../random.js";
 import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../run.js";
@@ -102,6 +102,23 @@ const keptLevelsMax = 32;
 function isShallow(value: unknown, levels: number): boolean {
   if (typeof value !== "object" || value === null) return true;
   return levels > 0 && Object.values(value).every((inner) => isShallow(inner, levels - 1));
+}
+
+/** Each commit of a loop repeats the IDs of so many promises. */
+const keptPromisesMax = 5;
+
+/** The `promises` of a loop after an iteration with these entries. @param loops its frame, and those of the loops within it */
+export function promisesIn(
+  id: string,
+  entries: readonly JournalEntry[],
+  loops: readonly Received[],
+): Pick<Received, "promises"> {
+  const all = withFailedIterations(entries);
+  const ended = receivedByLoops(all).map(([, loop]) => loop);
+  const noted = [...loops, ...ended].flatMap(({ promises = [] }) => promises);
+  const read = all.flatMap((entry) => closedChannelOf(entry) ?? []).filter((chan) => isPromiseOf(id, chan));
+  const promises = [...new Set([...noted, ...read])].slice(-keptPromisesMax);
+  return promises.length > 0 ? { promises } : {};
 }
 
 /** What a loop has received, after another iteration with these values. */

@@ -217,9 +217,12 @@ async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string
   const waits = new Map(Object.entries(seen.done?.promises ?? {}));
   for (const entry of [...left, ...open, ...dropped])
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
+  const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
+  const readInLoops = loops.flatMap(([op, { promises = [] }]) => promises.filter(isOwn).map((chan) => ({ op, chan })));
+  for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
   // Nobody would settle those again that the run has settled itself before the point.
   for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
-  const read = new Set(dropped.map(closedChannelOf));
+  const read = new Set([...dropped.map(closedChannelOf), ...readInLoops.map(({ chan }) => chan)]);
   const settled = await inGroups(service, [...waits].slice(0, listedMax + 1), async (own, [chan, Op]) => {
     const isSettled = read.has(chan) || (await getChannel(own, seen.space + chan))?.Closed;
     return isSettled ? ({ ID: seen.state.ID, Op, Kind: "promise" } as const) : undefined;

@@ -4,8 +4,8 @@
 import { readAs } from "../../protocol/format.js";
 import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { childTypesIn } from "../../protocol/rewind/children.js";
-import { exchangeIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
-import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
+import { exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
+import type { FailedIteration, JournalEntry, LoopFrame, Received, Stored, WrittenError } from "../../protocol/run.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
@@ -40,7 +40,8 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
   const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
-  const { t, spared, received, lostValues, childTypes }: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
+  const before: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
+  const { t, spared, received, lostValues, childTypes, promises } = before;
   run.loops.set(op, {
     n,
     carry,
@@ -51,6 +52,7 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
     ...(received && { received }),
     ...(lostValues !== undefined && { lostValues }),
     ...(childTypes && { childTypes }),
+    ...(promises && { promises }),
     ...(spared && { spared }),
     ...(t !== undefined && { t }),
     ...(thread.cancellation.reason && { cancelled }),
@@ -82,9 +84,9 @@ export function callBody<T>(run: Run, iteration: Scope, body: () => T): T {
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
   const frame = run.loops.get(loop);
-  const { dropped, spared, values, children } = dropIteration(run, iteration, { next, frame });
+  const { dropped, spared, values, traces } = dropIteration(run, iteration, { next, frame });
   const received = frame && values && { received: undefined, ...withValues(frame, values) };
-  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared, ...children }, received));
+  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared, ...traces }, received));
   forgetAborted(run, iteration);
   forgetOlderWays(run, loop);
   notePast(run, dropped);
@@ -104,8 +106,15 @@ interface Remains {
   readonly spared: LoopFrame["spared"];
   /** What the iteration has received. Undefined for an object, which is never rewound. */
   readonly values: Values | undefined;
-  /** The `childTypes` of the loop after this iteration. An object notes none. */
-  readonly children: Pick<LoopFrame, "childTypes">;
+  /** Those of the loop after this iteration. An object notes none. */
+  readonly traces: Traces;
+}
+
+/** By these, a rewind finds the children and the promises of finished iterations. */
+type Traces = Pick<Received, "childTypes" | "promises">;
+
+function tracesIn({ origin, data }: Run, entries: readonly JournalEntry[], loops: readonly Received[]): Traces {
+  return { ...childTypesIn(data.seed, entries, loops), ...promisesIn(origin.id, entries, loops) };
 }
 
 function dropIteration(
@@ -123,10 +132,10 @@ function dropIteration(
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   for (const branch of run.resumed.keys()) if (`${branch}.`.startsWith(inside)) run.resumed.delete(branch);
   const dropped = run.journal.drop(iteration.path);
-  if (isBuiltIn(run.origin.process)) return { dropped, spared, values: undefined, children: {} };
+  if (isBuiltIn(run.origin.process)) return { dropped, spared, values: undefined, traces: {} };
   const { seed } = run.data;
   const values = valuesIn({ id: run.origin.id, seed }, dropped, inner);
-  return { dropped, spared, values, children: childTypesIn(seed, dropped, [frame ?? {}, ...inner]) };
+  return { dropped, spared, values, traces: tracesIn(run, dropped, [frame ?? {}, ...inner]) };
 }
 
 /** IDs of the children and promises of the operations with this prefix, and those that their loops have spared. */
@@ -168,7 +177,7 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   // A retry of a failed loop begins with the same carry.
-  const { dropped, spared, values, children } = dropIteration(run, iteration, {
+  const { dropped, spared, values, traces } = dropIteration(run, iteration, {
     next: "value" in end ? end.value : frame?.spared,
     frame,
   });
@@ -184,7 +193,7 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   run.journal.push({
     ...entry,
     ...(!last && values && withValues(frame ?? {}, values)),
-    ...(!last && children),
+    ...(!last && traces),
     ...(spared && iteration.parent?.inLoop && { spared }),
     ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }),
   });
@@ -205,9 +214,9 @@ function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readon
   const { returned, lost } = valuesIn({ id: run.origin.id, seed: run.data.seed }, journal, Object.values(loops));
   const received = withValues(frame, { returned: [], dropped: [], lost: lost + returned.length });
   const hadEffects = journal.some((entry) => readAs(entry, "effect", "loop") ?? exchangeIn(entry));
-  const children = childTypesIn(run.data.seed, journal, [frame, ...Object.values(loops)]);
+  const traces = tracesIn(run, journal, [frame, ...Object.values(loops)]);
   return {
-    frame: { ...frame, received: undefined, ...received, ...children },
+    frame: { ...frame, received: undefined, ...received, ...traces },
     journal: [],
     ...(hadEffects && { hadEffects }),
     ...causes,

@@ -229,4 +229,14 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main(charge({ seconds: 20 })),
     story: [start, { do: "reset", from: 1, thenWait: "1s" }, { do: "reset" }],
   },
+  "a dry run leaves out the approval of a finished iteration": {
+    broke: "approval-lost",
+    program: main(refundable(), { kind: "loop", body: [approval()] }, declined()),
+    story: [start, { do: "approve" }],
+  },
+  "a stop takes the place of a run whose worker has died in its first step": {
+    broke: "limit-exceeded",
+    program: { main: { body: [charge({ seconds: 3 })], concurrency: 1 } },
+    story: [{ do: "start" }, { do: "deploy" }, { do: "toggle stop" }, { do: "start", priority: 2 }],
+  },
 };
