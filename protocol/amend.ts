@@ -21,6 +21,11 @@ export function leasedSteps({ Holder, LastDetails }: StateOut, run: StoredData):
   return all.filter(({ turn }) => turn === run.turn);
 }
 
+/** Whether a worker holds the run, or has died with it. */
+export function hasHadWorker({ Status, Attempt = 0 }: StateOut): boolean {
+  return Status === "running" || Attempt > 0;
+}
+
 /** Whether a worker holds the run, and has not told yet which steps it executes. */
 export function isUnreported(state: StateOut, run: StoredData): boolean {
   return state.Holder !== undefined && !run.begun?.length && leasedSteps(state, run).length === 0;

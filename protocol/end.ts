@@ -15,7 +15,7 @@ export interface End {
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
   readonly undone?: boolean;
-  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "promises">;
+  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "promises">;
 }
 
 export function endOf(

@@ -295,6 +295,8 @@ export interface DoneData {
   readonly unread?: readonly ResultOut[];
   /** It may have had more of those. */
   readonly mayLackValues?: true;
+  /** A worker held it at its termination, or had died with it. So a step may have begun of which nothing tells. */
+  readonly hadWorker?: true;
   /** The promises that it waited for, with the operations of those waits. */
   readonly promises?: { readonly [chan: string]: string };
   /** It has compensated its work, and has kept no journal that shows this. */

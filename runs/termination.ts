@@ -1,6 +1,7 @@
 /**
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
+import { hasHadWorker } from "../protocol/amend.js";
 import type { CaseOut, Json, StateOut } from "../protocol/answers.js";
 import { endOf, messageIn, replyChannelOf, type End } from "../protocol/end.js";
 import { markLabel, withMark } from "../protocol/labels.js";
@@ -63,7 +64,7 @@ export async function terminationOf(
   };
 }
 
-/** What a rewind must know of the selects. They end with the run, and its data may be encoded. */
+/** What a rewind must know of the selects and the lease. They end with the run, and its data may be encoded. */
 function valuesOf({ state, space, ownId }: Seen, isExact: boolean): NonNullable<End["values"]> {
   const own = (chan: unknown) => String(chan).slice(space.length);
   const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
@@ -72,6 +73,7 @@ function valuesOf({ state, space, ownId }: Seen, isExact: boolean): NonNullable<
   return {
     ...(exchanged.length > 0 && { unread: exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) }),
     ...(!isExact && awaitsValue(state) && { mayLackValues: true }),
+    ...(hasHadWorker(state) && { hadWorker: true }),
     ...(promises.length > 0 && { promises: Object.fromEntries(promises) }),
   };
 }

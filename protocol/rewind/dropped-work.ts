@@ -1,7 +1,7 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
-import { leasedSteps } from "../amend.js";
+import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../format.js";
 import { isInboxOf } from "../names.js";
 import { caseOps, stepNameIn } from "../operation.js";
@@ -39,8 +39,8 @@ export function openSteps({ seen, data, open, way }: Rewind): OpenStep[] {
 /** A step can begin without a write. So a worker that holds the run, or has died with it, may be in one of which nothing tells. */
 export function mayHideStep(plan: Rewind): boolean {
   const { state, done } = plan.seen;
-  const hasHadWorker = state.Status === "running" || (state.Attempt ?? 0) > 0;
-  return done === undefined && hasHadWorker && openSteps(plan).length === 0;
+  const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
+  return hadWorker && openSteps(plan).length === 0;
 }
 
 /**

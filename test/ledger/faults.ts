@@ -239,4 +239,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { main: { body: [charge({ seconds: 3 })], concurrency: 1 } },
     story: [{ do: "start" }, { do: "deploy" }, { do: "toggle stop" }, { do: "start", priority: 2 }],
   },
+  "a dry run forgets that the terminated run had a worker": {
+    broke: "fork-unannounced",
+    program: main(charge({ seconds: 5 })),
+    story: [{ do: "start" }, { do: "reset" }, { do: "terminate" }, { do: "fork" }],
+  },
 };

@@ -3,7 +3,7 @@
  */
 import { uses } from "../case.js";
 import { before, type Facts, type Rule } from "../facts.js";
-import { isOpen, owes, type Run } from "../history.js";
+import { isOpen, owes, type EventOf, type Run } from "../history.js";
 
 export const endRules = {
   "run-hangs": runHangs,
@@ -76,10 +76,17 @@ function* retryRefused(facts: Facts): Iterable<string> {
   }
 }
 
-/** A step also counts as aborted if its answer came at the moment of a failure or a crash, so that it may not be stored. */
+/**
+ * A step also counts as aborted if its answer came at the moment of a failure or a crash, so that it may not be stored. That answer
+ * may itself be a failure.
+ */
 function hasAbortedOnce(facts: Facts): boolean {
-  const calls = facts.all("call").filter(({ once, hasFailed }) => once && !hasFailed);
-  return calls.some((call) => !facts.stored("result").some(({ receipt }) => receipt === call.receipt));
+  const failures = facts.all("call").filter(({ hasFailed }) => hasFailed);
+  const failsBesideAnother = (call: EventOf<"call">) => failures.some((one) => one !== call && one.atMs === call.atMs);
+  const calls = facts.all("call").filter((call) => call.once && (!call.hasFailed || failsBesideAnother(call)));
+  return calls.some(
+    (call) => call.hasFailed || !facts.stored("result").some(({ receipt }) => receipt === call.receipt),
+  );
 }
 
 /** After all is fixed, the repairs that the refusals name end each failure by the bank, and each debt. */
