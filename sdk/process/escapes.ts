@@ -2,8 +2,11 @@
  * Keeps the errors of workflow code from ending the program: a rejection that nothing awaits yet, and what a listener throws.
  *
  * Node.js reports them right after the microtasks of a turn, and only workflow code runs in a turn. So they go to the run, and
- * the listeners of the program, which may exit, do not get them. A timer or a `fetch` that the code starts fails later, so these
- * functions are replaced during the turn.
+ * the listeners of the program, which may exit, do not get them. I/O that the code starts fails after the turn. So each promise
+ * that a turn makes is noted, and timers are replaced during the turn.
+ *
+ * Other callbacks are out of reach. A socket or an emitter serves the whole program, so nothing tells whose callback it calls.
+ * AsyncLocalStorage would name the one who has opened it, and makes every `await` of the program several times slower.
  */
 import { Swap, type Callable } from "./swap.js";
 
@@ -16,30 +19,70 @@ export interface Escapes {
 
 type Emit = (this: unknown, name: string, ...args: unknown[]) => boolean;
 
-const program = (globalThis as { process?: { emit?: Emit } }).process;
+interface Program extends Partial<Pick<typeof globalThis.process, "getBuiltinModule">> {
+  emit?: Emit;
+}
+
+const program = (globalThis as { process?: Program }).process;
 
 /** Those of the turn that runs. */
 let active: Escapes | undefined;
 
+/** For each promise that a turn has made, those of that turn. */
+const makers = new WeakMap<object, Escapes>();
+let isListening = false;
+/** Other runtimes lack the hooks, or have functions that throw. */
+let hasPromiseHooks = true;
+
 const swaps = [
   new Swap(globalThis, "setTimeout", withCaughtCallback),
   new Swap(globalThis, "setInterval", withCaughtCallback),
+  new Swap(globalThis, "setImmediate", withCaughtCallback),
+  // This one serves the runtimes without promise hooks.
   new Swap(globalThis, "fetch", withCaughtRejection),
 ];
 
 /** @returns the function that ends it */
 export function catchEscapes(escapes: Escapes): () => void {
-  const real = program?.emit;
-  if (program === undefined || real === undefined) return () => undefined;
+  if (program?.emit === undefined) return () => undefined;
+  if (!isListening) program.emit = withLateRejections(program.emit);
+  isListening = true;
+  const real = program.emit;
   program.emit = function (name, ...args) {
     return isTaken(escapes, name, args) || real.call(this, name, ...args);
   };
   active = escapes;
   for (const swap of swaps) swap.apply();
+  const stopNoting = notePromises(escapes);
   return () => {
+    stopNoting?.();
     for (const swap of swaps) swap.undo();
     active = undefined;
     program.emit = real;
+  };
+}
+
+/** The hook is on only during a turn, so the other promises of the program do not pay for it. @returns the function that ends it */
+function notePromises(escapes: Escapes): (() => void) | undefined {
+  if (!hasPromiseHooks) return undefined;
+  try {
+    const hooks = program?.getBuiltinModule?.("v8").promiseHooks;
+    return hooks?.onInit((promise) => void makers.set(promise, escapes)) as (() => void) | undefined;
+  } catch {
+    hasPromiseHooks = false;
+    return undefined;
+  }
+}
+
+/** Gives the rejection of a promise that a turn has made to the run of that turn. The program gets all others. */
+function withLateRejections(real: Emit): Emit {
+  return function (name, ...args) {
+    const [first, second] = args;
+    if (name === "rejectionHandled" && makers.get(first as object)?.handled(first as object)) return true;
+    const maker = name === "unhandledRejection" ? makers.get(second as object) : undefined;
+    if (maker === undefined) return real.call(this, name, ...args);
+    maker.rejected(second as object, first);
+    return true;
   };
 }
 

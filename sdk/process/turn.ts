@@ -42,6 +42,8 @@ export class Turns {
     rejected: (promise, reason) => {
       caught.add(promise);
       if (this.#rejections.size < rejectionsMax) this.#rejections.set(promise, readable(reason));
+      // I/O fails between two turns, and the run may have no further one.
+      if (!this.#mayAsk && !this.#run.isReplay) this.#warnOfRejections();
     },
     handled: (promise) => this.#rejections.delete(promise) || caught.has(promise),
     threw: (error) => void this.break(bugOf(readable(error))),

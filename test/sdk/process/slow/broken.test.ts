@@ -1,5 +1,8 @@
 /** A run whose code has a bug: the bug ends no worker, an interruption ends the run, and corrected code continues it. */
-import { beforeEach, describe, expect, test } from "vitest";
+import { once } from "node:events";
+import { createReadStream } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import {
   activity,
   channel,
@@ -238,6 +241,7 @@ describe("a bug that has passed through finally", () => {
 });
 
 describe("the worker survives", () => {
+  const missing = `${import.meta.filename}.missing`;
   const whole: StandardSchema<number> = {
     "~standard": {
       version: 1,
@@ -268,12 +272,40 @@ describe("the worker survives", () => {
     },
   );
 
-  test("a timer of the program that throws, which pauses its run", async () => {
-    const run = await start(() => new Promise(() => setTimeout(bug)));
-    await until(() => warnings.some((text) => text.includes("a bug")));
-    await cluster.untilQuiescent();
-    expect((await run.get()).Problem?.Code).toBe("bug");
+  test.for<[string, (p: ProcessContext) => unknown, string]>([
+    ["a read that fails", () => readFile(missing), "ENOENT"],
+    ["a read that fails after the end of its run", (p) => void readFile(missing).then(() => p.now()), "ENOENT"],
+    ["a function that throws after a read", () => readFile(import.meta.filename).then(bug), "a bug"],
+    [
+      "a client that rejects from an event",
+      () => new Promise((_, reject) => createReadStream(missing).on("error", reject)),
+      "ENOENT",
+    ],
+  ])("%s outside of a step, and warns of it", async ([, begin, text]) => {
+    await start(async (p) => {
+      if (begin(p)) await p.sleep("1h");
+    });
+    await until(() => warnings.some((one) => one.includes(`nothing has awaited an error of its code: ${text}`)));
   });
+
+  test("no rejection of the program itself, which its listener still gets", async () => {
+    const others = process.listeners("unhandledRejection");
+    onTestFinished(() => others.forEach((listener) => process.on("unhandledRejection", listener)));
+    process.removeAllListeners("unhandledRejection");
+    const heard = once(process, "unhandledRejection");
+    await start((p) => p.step("read", () => void readFile(missing)));
+    expect((await heard)[0]).toMatchObject({ code: "ENOENT" });
+  });
+
+  test.for(["setTimeout", "setImmediate"] as const)(
+    "a callback of %s that throws, which pauses its run",
+    async (name) => {
+      const run = await start(() => new Promise(() => globalThis[name](bug)));
+      await until(() => warnings.some((text) => text.includes("a bug")));
+      await cluster.untilQuiescent();
+      expect((await run.get()).Problem?.Code).toBe("bug");
+    },
+  );
 
   const { proxy, revoke } = Proxy.revocable(new Error("gone"), {});
   revoke();
