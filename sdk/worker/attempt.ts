@@ -80,6 +80,7 @@ function howEnded(
   if (step.aborted && (thrown === step.aborted || controller.signal.reason === step.aborted))
     return { result: "cancelled", isLast: false };
   const isLast = !interruptionOf(run) && hasFailed(run) && (thrownBy(run) ?? []).includes(step.op);
+  if (step.isExhausted) return { result: "failed", thrown, isLast, isExhausted: true };
   return { result: isRetried ? "retried" : "failed", thrown, isLast };
 }
 

@@ -48,6 +48,8 @@ export interface Attempted {
   readonly thrown?: unknown;
   /** The process has ended by it. One line says both. */
   readonly isLast: boolean;
+  /** It was the last attempt, and the retry policy pauses the run. */
+  readonly isExhausted?: true;
 }
 
 export class Reports {
@@ -138,11 +140,15 @@ export class Reports {
     this.#failure(`${one.process} ${result}`, { level, subject, text, error, thrown, advice });
   }
 
-  attempted(subject: Subject, { result, seconds, thrown, isLast }: Attempted): void {
+  attempted(subject: Subject, { result, seconds, thrown, isLast, isExhausted }: Attempted): void {
     const { process, step = "" } = subject;
     this.#metrics?.steps.add({ process, step, result }, seconds);
     if (isLast) this.#lastErrors.set(subject, thrown);
     if (isLast || (result !== "retried" && result !== "failed")) return;
+    if (isExhausted) {
+      const text = `${nameOf(subject, this.#options.noun)} failed and has used up its attempts, so the run pauses`;
+      return this.#failure(`${process} step ${step} exhausted`, { level: "warn", subject, text, error: thrown });
+    }
     const text = `${nameOf(subject, this.#options.noun)} failed${result === "retried" ? " and will be tried again" : ""}`;
     this.#failure(`${process} step ${step}`, { level: "warn", subject, text, error: thrown });
   }

@@ -1,7 +1,7 @@
 /** A retry policy with `exhausted: "pause"`. */
 import { describe, expect, test } from "vitest";
 import { activity, Failure, implement, workflow, type RetryPolicy, type StepContext } from "../../../../sdk/sdk.js";
-import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
@@ -16,6 +16,15 @@ class Bank {
     return "paid";
   };
 }
+
+test("the log tells the last attempt from those that are repeated", async () => {
+  const warnings: string[] = [];
+  const policy = { ...retry, attempts: 1 };
+  await start((p) => p.step("charge", new Bank().charge, { retry: policy }), { warn: (one) => warnings.push(one) });
+  await cluster.advance("1h");
+  expect(warnings.join()).toContain("has used up its attempts");
+  expect(warnings.join()).not.toContain("tried again");
+});
 
 describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) => {
   async function pausedOrder(policy = retry) {
