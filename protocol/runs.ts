@@ -146,8 +146,18 @@ export interface RunOut extends RunSummaryOut {
   readonly Streams?: { readonly [name: string]: number };
   /** Of a run that has ended: how many signals of each name it has not read. */
   readonly Unread?: { readonly [name: string]: number };
+  /** The problem `stuck`, in an answer of the API. The SDKs and the command show it as `Problem`. */
+  readonly Stuck?: RunProblemOut;
   /** Its open steps and waits. */
   readonly Now: readonly RecordOut[];
+}
+
+/**
+ * The command of release 0.4.0 throws for a `Problem` whose code it does not know. So the problem `stuck` travels in a field of its
+ * own, and a reader puts it back with this function.
+ */
+export function withStuckAsProblem({ Stuck, ...run }: RunOut): RunOut {
+  return Stuck ? { ...run, Problem: Stuck } : run;
 }
 
 /** A page of runs. A page can be short or empty although `Cursor` is not null. */

@@ -7,7 +7,7 @@ import { inboxName, inboxPrefix, prefixOf, typeOf } from "../protocol/names.js";
 import { pageMax } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
-import type { RunOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
+import type { RunOut, RunProblemOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
 import { nowOf, type Page } from "../protocol/timeline.js";
 import { heldSignals } from "../protocol/unread.js";
@@ -36,11 +36,12 @@ export async function runOut(service: Service, found: Seen, values: RunValues = 
   const seen = values === "none" ? found : await withHistory(service, await withInput(service, found));
   const { Input, Output, Loops, ...others } = valuesOf(seen);
   const own = values === "full" && present({ Input, Output, Loops });
-  const { summary, holder, limit } = await surveyOf(service, seen);
-  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
+  const { summary, stuck, holder, limit } = await surveyOf(service, seen);
+  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem ?? stuck });
   const worker = holder?.worker !== undefined && { Worker: holder.worker };
   const unread = await unreadOf(service, seen);
-  return { ...summary, ...own, ...others, ...(await streamsOf(service, seen)), ...unread, ...worker, Now };
+  const streams = await streamsOf(service, seen);
+  return { ...summary, ...(stuck && { Stuck: stuck }), ...own, ...others, ...streams, ...unread, ...worker, Now };
 }
 
 async function unreadOf(service: Service, { state, ownId, run, done, status }: Seen): Promise<Pick<RunOut, "Unread">> {
@@ -65,15 +66,20 @@ async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<R
 export async function surveyOf(
   service: Service,
   seen: Seen,
-): Promise<{ summary: RunSummaryOut; holder: Holder | undefined; limit: Page["limit"] }> {
+): Promise<{
+  summary: RunSummaryOut;
+  stuck: RunProblemOut | undefined;
+  holder: Holder | undefined;
+  limit: Page["limit"];
+}> {
   const { status, state } = seen;
   const isDue = status === "pending" || status === "running";
   const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
   const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
   const limit = await readLimit(service, seen);
   const summary = summaryOf(seen, workers);
-  const Problem = summary.Problem ?? (mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined);
-  return { summary: { ...summary, ...(Problem && { Problem }), ...(limit && { Limit: limit.out }) }, holder, limit };
+  const stuck = !summary.Problem && mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined;
+  return { summary: { ...summary, ...(limit && { Limit: limit.out }) }, stuck, holder, limit };
 }
 
 export function isReached(

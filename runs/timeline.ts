@@ -32,7 +32,7 @@ export async function readTimeline(service: Service, id: string, query: Timeline
   checkReadable(service, seen);
   const { from, to, entries, length } = await entriesOf(service, seen, query);
   const [isFirst, isLast] = [from === 0, to >= length];
-  const { summary, ...known } = await surveyOf(service, seen);
+  const { summary, stuck, ...known } = await surveyOf(service, seen);
   const unread = isLast ? await unreadOf(service, id) : [];
   const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, seen)) : seen, {
     entries,
@@ -42,7 +42,7 @@ export async function readTimeline(service: Service, id: string, query: Timeline
     hasItems: query.items,
     values,
     ...known,
-    problem: summary.Problem,
+    problem: summary.Problem ?? stuck,
     unread,
     repairs: isLast ? await readRepairs(service, seen.state) : [],
   });

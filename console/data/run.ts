@@ -1,7 +1,13 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
 import { isEnd } from "../../protocol/summary.js";
 import { runPath } from "../../protocol/paths.js";
-import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
+import {
+  withStuckAsProblem,
+  type RecordOut,
+  type RunOut,
+  type RunSummaryOut,
+  type TimelineOut,
+} from "../../protocol/runs.js";
 import type { SlctError } from "../../sdk/client.js";
 import { pace, useLive, type Get } from "./live.js";
 import { readOnce } from "./session.js";
@@ -31,7 +37,8 @@ export function useRun(id: string, place: Place, unfolded: readonly string[]) {
     const mayChange = (child: string) => !recordsOf(last?.timelines.get(child)).some(({ Kind }) => Kind === "end");
     const { Status, Limit } = last?.run ?? {};
     const isBusy = Status === "running" || Status === "pending" || Limit !== undefined || unfolded.some(mayChange);
-    const run = await get<RunOut>(runPath(id), { after: last?.run.Version }, last && waitMs[isBusy ? "busy" : "calm"]);
+    const reading = get<RunOut>(runPath(id), { after: last?.run.Version }, last && waitMs[isBusy ? "busy" : "calm"]);
+    const run = withStuckAsProblem(await reading);
     const isSame = JSON.stringify(run) === JSON.stringify(last?.run);
     async function read(one: string): Promise<readonly [string, TimelineOut | SlctError]> {
       // A codec hides the journal, but not the open waits.

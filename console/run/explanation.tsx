@@ -4,7 +4,7 @@ import type { Explanation } from "../../protocol/explanation.js";
 import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { runPath } from "../../protocol/paths.js";
 import type { Phrase, Time } from "../../protocol/phrase.js";
-import type { RunOut, RunsOut } from "../../protocol/runs.js";
+import { withStuckAsProblem, type RunOut, type RunsOut } from "../../protocol/runs.js";
 import type { Blocker } from "../../protocol/situation.js";
 import { findBlockers } from "../../sdk/client/blockers.js";
 import { pace, useLive, type Get } from "../data/live.js";
@@ -34,7 +34,7 @@ export function useBlockers(why: WhyOut | undefined): readonly Blocker[] {
   async function load(get: Get): Promise<Blocker[]> {
     if (waiting === undefined) return [];
     return findBlockers(waiting, {
-      getRun: (id) => get<RunOut>(runPath(id)).catch(refused),
+      getRun: (id) => get<RunOut>(runPath(id)).then(withStuckAsProblem, refused),
       listRuns: (filter) => get<RunsOut>("/run", filter).catch(refused),
     });
   }

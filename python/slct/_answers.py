@@ -186,6 +186,10 @@ _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 def read(kind: type[T], wire: Mapping[str, Any], namespace: Namespace) -> T:
     """Ignores members that `kind` does not have."""
     members = {name.lower(): value for name, value in wire.items()}
+    if stuck := members.get("stuck"):
+        # The API keeps this problem apart, because the command of release 0.4.0 does not know its code.
+        message = stuck["Message"].replace(f" {namespace.prefix}", " ")
+        members["problem"] = {**stuck, "Message": message}
     names = (one.name for one in dataclasses.fields(kind))  # type: ignore[arg-type]
     values = {name: members.get(name.replace("_", "")) for name in names}
     return kind(**{name: _member(name, value, namespace) for name, value in values.items() if value is not None})

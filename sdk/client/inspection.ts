@@ -40,6 +40,13 @@ export function inspectionCalls(requester: Requester) {
       const { prefix, cursor, limit, older } = options;
       return read<T>(path, options, { prefix, cursor, limit, older: seconds(older) });
     };
+  const listFindings: ReturnType<typeof list<out.FindingsOut>> = async (options) => {
+    const page = await list<out.FindingsOut>("/findings")(options);
+    const { namespace } = requester.transport;
+    const local = (one: out.FindingOut): out.FindingOut =>
+      one.Kind === "stuck" && one.Error ? { ...one, Error: namespace.localText(one.Error) } : one;
+    return { ...page, Findings: page.Findings.map(local) };
+  };
   return {
     /** Tells what a run or a state waits for, and who could unblock it. @throws SlctError `not_found` */
     why: about<out.WhyOut>("state", "why"),
@@ -52,7 +59,7 @@ export function inspectionCalls(requester: Requester) {
     /** Lists one page of the values in the buffer of a channel, without receiving them. */
     listValues: about<out.ValuesOut>("channel", "values"),
     /** Lists one page of diagnostics, such as deadlocks, missing workers, full buffers and failures. */
-    listFindings: list<out.FindingsOut>("/findings"),
+    listFindings,
     /** Lists one page of waiting cases, grouped by channels with similar names. */
     listWaits: list<out.GroupsOut>("/waits"),
     /** Lists one page of timers, the next one first. */

@@ -54,6 +54,11 @@ export class Namespace {
     return length === 0 ? answer : (renamed(answer, (name) => (this.has(name) ? name.slice(length) : name)) as T);
   }
 
+  /** A sentence of the service with the names that the application uses. Each name in it follows a space. */
+  localText(text: string): string {
+    return this.#prefix === "" ? text : text.replaceAll(` ${this.#prefix}`, " ");
+  }
+
   /** The request as the service gets it. A body that is text must have global names already. */
   request<T extends Request>(request: T): T {
     const { method, path, headers, query, body } = request;

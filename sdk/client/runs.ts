@@ -28,6 +28,7 @@ import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
+import { withStuckAsProblem } from "../../protocol/runs.js";
 import { splitRetry, type RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
 import { streamCalls, streamLength } from "./streams.js";
@@ -131,6 +132,11 @@ function reads(access: Access) {
         });
         return isReached(found, options) || undefined;
       });
+      const Stuck = found.Stuck && {
+        ...found.Stuck,
+        Message: requester.transport.namespace.localText(found.Stuck.Message),
+      };
+      found = withStuckAsProblem({ ...found, ...(Stuck && { Stuck }) });
       const { Codec, Worker, Problem } = found;
       if (Codec === undefined || codecs.length === 0) return found;
       const service: Service = {

@@ -8,11 +8,11 @@ useTestCluster();
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 
-/** The message of the problem, without the namespace. */
+/** The message of the problem. The client has a namespace, which it must not show. */
 async function stuck(id: string): Promise<string | undefined> {
   const { Problem } = await cluster.client.getRun(id);
   expect(Problem?.Code ?? "stuck").toBe("stuck");
-  return Problem?.Message.replaceAll("app:", "");
+  return Problem?.Message;
 }
 
 const buggy = workflow("buggy", { version: 1 }, () => Promise.reject(new TypeError("oops")));
@@ -130,7 +130,7 @@ test.for([
   quietWorker({ workflows: [buggy, ...scheduler.workflows] });
   await schedules(cluster.client).set("hourly", buggy, null, { every: "1h", overlap });
   await cluster.advance("200m");
-  const message = expect.stringMatching(/^Waits for the end of (app:)?buggy\/hourly-.*, which is paused/) as unknown;
+  const message = expect.stringMatching(/^Waits for the end of buggy\/hourly-.*, which is paused/) as unknown;
   expect(await stuck("slct.schedule/hourly")).toEqual(isStuck ? message : undefined);
   const findings = (await cluster.client.listFindings()).Findings.filter(({ Kind }) => Kind === "stuck");
   expect(findings).toMatchObject(isStuck ? [{ Error: message }] : []);
