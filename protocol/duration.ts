@@ -59,6 +59,14 @@ export function ambiguityOf(duration: unknown): string | undefined {
   return `"${amount}M" could mean minutes or months. For minutes write "${amount}m". ${calendarAdvice}`;
 }
 
+/** As {@link ambiguityOf}, for the period of a rate such as `100/M` or `100/3M`. */
+export function ambiguityOfRate(rate: unknown): string | undefined {
+  const [, count, period = ""] = (typeof rate === "string" && /^\s*(\d+)\s*\/\s*(.+)$/.exec(rate)) || [];
+  if (!capitalM.test(/^\d/.test(period) ? period : `1${period}`)) return undefined;
+  const advice = `For minutes write "${count}/${period.toLowerCase()}", and for months give days, such as "${count}/30d"`;
+  return `"${count}/${period}" could mean minutes or months. ${advice}`;
+}
+
 /** What to say about a text that is no duration, if it has months or years. */
 export function adviceFor(duration: unknown): string | undefined {
   return typeof duration === "string" && calendarUnit.test(duration) ? calendarAdvice : undefined;

@@ -44,7 +44,7 @@ export type { Clock } from "./client/clock.js";
 export { encrypted, packed } from "./values/codec.js";
 export type { Codec, Codecs } from "./values/codec.js";
 export type { CollectOptions } from "./client/collect.js";
-export { durationMs } from "./values/duration.js";
+export { durationMs } from "./client/duration.js";
 export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";

@@ -1,6 +1,7 @@
 /**
  * Checks the arguments that a program gives to a client. Calls inside of the client pass wider objects, and are not checked.
  */
+import { ambiguityOfRate } from "../../protocol/duration.js";
 import type { ListChannelsOptions } from "./channels.js";
 import type { EventsOptions, ListEventsOptions } from "./events.js";
 import type { StartAndTellOptions, TellOptions } from "./inboxes.js";
@@ -208,6 +209,8 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
           if (narrowing && (problem.name === narrowing || problem.name === "")) throw refusal(where, problem.text);
           warn(`${where}: ${problem.text}`);
         }
+        for (const doubt of ratesIn(name, args).map(ambiguityOfRate))
+          if (doubt !== undefined) warn(`${where}: the rate counts as minutes: ${doubt}`);
         if (name.startsWith("start")) for (const warning of carriedBy(args[0])) warn(warning);
       } catch (error) {
         // Nobody awaits a generator, so a rejection would go unseen.
@@ -221,24 +224,34 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
   return { ...calls, ...Object.fromEntries(wrapped) };
 }
 
+/** The values that a call gives to limits. */
+function ratesIn(call: string, [, given, options]: readonly unknown[]): unknown[] {
+  if (call === "setLimit") return isRecord(given) ? [given["rate"]] : [];
+  if (call !== "putLimit") return [];
+  const keys = isRecord(options) && options["keys"];
+  return [given, ...(isRecord(keys) ? Object.values(keys) : [])];
+}
+
 /** The most warnings that are remembered, so that they are not repeated. */
 const warnedMax = 1000;
 /** Shared, because some programs make a client for each request. */
-const printed = new Set<string>();
+export const printWarning = withoutRepeats((warning) => console.warn(`slct: ${warning}`));
 
 /** Reports the problems in the options of a client. The result reports later ones. Each is reported once. */
 export function warnerOf(options: TransportOptions, kinds: Kinds): (warning: string) => void {
   const { onWarning } = options;
-  const isHeard = typeof onWarning === "function";
-  const warned = isHeard ? new Set<string>() : printed;
-  const warn = (warning: string) => {
-    if (warned.has(warning) || warned.size >= warnedMax) return;
-    warned.add(warning);
-    if (isHeard) onWarning(warning);
-    else console.warn(`slct: ${warning}`);
-  };
+  const warn = typeof onWarning === "function" ? withoutRepeats(onWarning) : printWarning;
   for (const warning of warningsAbout("createClient", options, kinds)) warn(warning);
   return warn;
+}
+
+function withoutRepeats(warn: (warning: string) => void): (warning: string) => void {
+  const warned = new Set<string>();
+  return (warning) => {
+    if (warned.has(warning) || warned.size >= warnedMax) return;
+    warned.add(warning);
+    warn(warning);
+  };
 }
 
 function idOf(where: string, given: unknown): string {

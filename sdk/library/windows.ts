@@ -16,7 +16,16 @@ import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { bytesReplacer, isKeptReference } from "../values/json.js";
-import { kind, problemsOf, required, timeLimit, type Kinds, type KindsOf } from "../values/options.js";
+import {
+  carrying,
+  kind,
+  problemsOf,
+  required,
+  timeLimit,
+  warningsAbout,
+  type Kinds,
+  type KindsOf,
+} from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
 import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
 import type { Sender, StoredTarget, Target } from "./window-runs.js";
@@ -133,8 +142,8 @@ export function debounce<Event>(
   target: ProcessRef<Event, unknown>,
   options: DebounceOptions,
 ): Windows<Event> {
-  check(`debounce ${name}`, options, debounceKinds);
-  return windows(name, target, { ...timesOf(options), most: null });
+  const warnings = check(`debounce ${name}`, options, debounceKinds);
+  return carrying(warnings, windows<Event>(name, target, { ...timesOf(options), most: null }));
 }
 
 /**
@@ -151,14 +160,16 @@ export function batch<Event>(
   target: ProcessRef<Event[], unknown>,
   options: BatchOptions,
 ): Windows<Event> {
-  check(`batch ${name}`, options, batchKinds);
+  const warnings = check(`batch ${name}`, options, batchKinds);
   const { maxSize: events, maxBytes: bytes = bytesDefault } = options;
-  return windows(name, target, { ...timesOf(options), most: { events, bytes } });
+  return carrying(warnings, windows<Event>(name, target, { ...timesOf(options), most: { events, bytes } }));
 }
 
-function check(where: string, options: unknown, kinds: Kinds): void {
+/** @returns the warnings about values that fit, but may be a mistake */
+function check(where: string, options: unknown, kinds: Kinds): string[] {
   const problems = problemsOf(options ?? {}, kinds).map(({ text }) => text);
   if (problems.length > 0) throw new SlctError("bad_request", `${where}: ${problems.join("; ")}`);
+  return warningsAbout(where, options, kinds);
 }
 
 function timesOf({ quiet, maxWait }: Partial<DebounceOptions>): Omit<Rule, "most"> {

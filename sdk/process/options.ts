@@ -1,6 +1,7 @@
 /**
  * The kinds of the options that definitions and the code of a process give. values/options.ts checks them.
  */
+import { ambiguityOfRate } from "../../protocol/duration.js";
 import { runKinds } from "../values/start.js";
 import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
 import { flag, isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
@@ -27,7 +28,14 @@ function limitOf(limit: Kind): Kind {
 
 export const limitOptionKinds = {
   concurrency: limitOf(kind("a number", (value) => typeof value === "number" || text.fits(value))),
-  rate: limitOf(kind(`a text such as "2/s"`, (value) => value === Infinity || text.fits(value))),
+  rate: {
+    ...limitOf(kind(`a text such as "2/s"`, (value) => value === Infinity || text.fits(value))),
+    doubt: (value: unknown) =>
+      [value]
+        .flat()
+        .map((one) => ambiguityOfRate(isRecord(one) ? one["limit"] : one))
+        .find(Boolean),
+  },
 };
 
 export const objectKinds = { version, migrate: callable };
