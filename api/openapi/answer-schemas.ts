@@ -1481,6 +1481,43 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "object",
         additionalProperties: { type: "integer" },
       },
+      Stuck: {
+        description: "The problem `stuck`, in an answer of the API. The SDKs and the command show it as `Problem`.",
+        type: "object",
+        properties: {
+          Code: {
+            type: "string",
+            enum: [
+              "retrying",
+              "no_worker",
+              "no_version",
+              "code_changed",
+              "bug",
+              "too_large",
+              "out_of_attempts",
+              "given_back",
+              "refused",
+              "owed",
+              "stuck",
+            ],
+          },
+          Message: { description: "One or two sentences for people.", type: "string" },
+          Since: { type: "integer" },
+          Op: {
+            description:
+              "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
+            type: "string",
+          },
+          NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
+          Attempt: {
+            description:
+              "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
+            type: "integer",
+          },
+          AttemptsMax: { type: "integer" },
+        },
+        required: ["Code", "Message", "Since"],
+      },
       Now: {
         description: "Its open steps and waits.",
         type: "array",
@@ -2411,6 +2448,43 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         description: "Of a run that has ended: how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
+      },
+      Stuck: {
+        description: "The problem `stuck`, in an answer of the API. The SDKs and the command show it as `Problem`.",
+        type: "object",
+        properties: {
+          Code: {
+            type: "string",
+            enum: [
+              "retrying",
+              "no_worker",
+              "no_version",
+              "code_changed",
+              "bug",
+              "too_large",
+              "out_of_attempts",
+              "given_back",
+              "refused",
+              "owed",
+              "stuck",
+            ],
+          },
+          Message: { description: "One or two sentences for people.", type: "string" },
+          Since: { type: "integer" },
+          Op: {
+            description:
+              "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
+            type: "string",
+          },
+          NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
+          Attempt: {
+            description:
+              "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
+            type: "integer",
+          },
+          AttemptsMax: { type: "integer" },
+        },
+        required: ["Code", "Message", "Since"],
       },
       Now: {
         description: "Its open steps and waits.",
