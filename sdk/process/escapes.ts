@@ -62,7 +62,10 @@ export function catchEscapes(escapes: Escapes): () => void {
   };
 }
 
-/** The hook is on only during a turn, so the other promises of the program do not pay for it. @returns the function that ends it */
+/**
+ * The hook is on only during a turn. After its first use V8 no longer inlines `await`, which costs each one about 0.1 µs.
+ * @returns the function that ends it
+ */
 function notePromises(escapes: Escapes): (() => void) | undefined {
   if (!hasPromiseHooks) return undefined;
   try {
