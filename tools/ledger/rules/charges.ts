@@ -106,11 +106,13 @@ function isUndoneLater(facts: Facts, done: EventOf<"completed">, refund: EventOf
 
 /**
  * A UUID that is drawn after another charge is another one. Workers of 0.4.0 are kept from a fork with copied work, but
- * not from a run that was sent back and has not drawn since. There they draw as they always did.
+ * not from another fork, or from a run that was sent back and has not drawn since. There they draw as they always did.
  */
 function* uuidShared(facts: Facts): Iterable<string> {
   for (const [first, second] of repeats(facts.stored("draw"), ({ uuid }) => uuid)) {
-    if (first.after === second.after || (first.run === second.run && facts.hasMetEarlierWorker(second.run))) continue;
+    const wentBack = ({ run }: typeof first) => first.run === second.run || run.includes(".fork");
+    const drewAsBefore = [first, second].some((draw) => wentBack(draw) && facts.hasMetEarlierWorker(draw.run));
+    if (first.after === second.after || drewAsBefore) continue;
     yield `the same UUID is drawn after ${first.after} and after ${second.after}`;
   }
 }

@@ -3,7 +3,7 @@
  */
 import { uses } from "../case.js";
 import { before, type Facts, type Rule } from "../facts.js";
-import { isOpen, owes, type EventOf, type Run } from "../history.js";
+import { isOpen, owes, type EventOf, type Moment, type Run } from "../history.js";
 
 export const endRules = {
   "run-hangs": runHangs,
@@ -71,7 +71,7 @@ function* retryRefused(facts: Facts): Iterable<string> {
     const isAtRest = !runs.some(isOpen) || (refusal as { code?: string }).code !== "busy";
     const mayLackSignals =
       facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && facts.all("told").length > 0;
-    if (isUntouched && isWhole && isAtRest && !mayLackSignals && !hasAbortedOnce(facts))
+    if (isUntouched && isWhole && isAtRest && !mayLackSignals && !hasAbortedOnce(facts, event))
       yield `the plain retry of ${run.ID} is refused: ${refusal.message}`;
   }
 }
@@ -80,20 +80,28 @@ function* retryRefused(facts: Facts): Iterable<string> {
  * A step also counts as aborted if its answer came at the moment of a failure or a crash, so that it may not be stored. That answer
  * may itself be a failure.
  */
-function hasAbortedOnce(facts: Facts): boolean {
+function hasAbortedOnce(facts: Facts, verb: Moment): boolean {
   const failures = facts.all("call").filter(({ hasFailed }) => hasFailed);
   const failsBesideAnother = (call: EventOf<"call">) => failures.some((one) => one !== call && one.atMs === call.atMs);
-  const calls = facts.all("call").filter((call) => call.once && (!call.hasFailed || failsBesideAnother(call)));
-  return calls.some(
-    (call) => call.hasFailed || !facts.stored("result").some(({ receipt }) => receipt === call.receipt),
+  const results = before(facts.stored("result"), verb);
+  const calls = before(facts.all("call"), verb).filter(
+    (call) => call.once && (!call.hasFailed || failsBesideAnother(call)),
   );
+  return calls.some((call) => call.hasFailed || !results.some(({ receipt }) => receipt === call.receipt));
 }
 
-/** After all is fixed, the repairs that the refusals name end each failure by the bank, and each debt. */
+/**
+ * After all is fixed, the repairs that the refusals name end each failure by the bank, and each debt. But a run and its fork share a
+ * child with a fixed ID. If one of them has started that again, the other can continue only after somebody has deleted the child.
+ * The operator deletes no run, because that would repeat its work.
+ */
 function* noWayOut(facts: Facts): Iterable<string> {
   for (const run of facts.all("audit").flatMap(({ runs }) => runs)) {
     if (!isDeclined(run) && !owes(run)) continue;
     const refusal = facts.all("verb").findLast((one) => one.run.ID === run.ID)?.refusal;
+    const startsAgain = ({ run: other, dryRun }: Facts["verbs"][number]) =>
+      other.ID !== run.ID && dryRun?.Deleted?.some((child) => refusal?.message.includes(child));
+    if (!owes(run) && facts.verbs.some(startsAgain)) continue;
     yield `all is fixed, but no repair has helped ${run.ID}: ${refusal?.message ?? run.Error?.Message}`;
   }
 }
