@@ -177,6 +177,7 @@ export function replacedInRun<T>(stored: T, replace: Replace): T {
       case "journal":
       case "ended":
       case "received":
+      case "unfinished":
       case "loops":
         return changed(part, Object.keys(part ?? {}), inner);
       default:
@@ -187,7 +188,7 @@ export function replacedInRun<T>(stored: T, replace: Replace): T {
 
 const places: ReadonlySet<string> = new Set([
   ...["value", "carry", "input", "whole", "data", "Data"],
-  ...["journal", "ended", "received", "loops", "result", "run", "ran", "last", "frame"],
+  ...["journal", "ended", "received", "unfinished", "loops", "result", "run", "ran", "last", "frame"],
 ]);
 
 /** A copy of an object or a list with other members of these names. It is `parent` itself if they are the same. */

@@ -75,7 +75,9 @@ export interface RunningData extends StoredInput, RunNotes {
    * Values that came for an earlier version or a thread that has stopped. The next receive from their channel gets them.
    * Also sends that such a thread has done, which a retry does not repeat.
    */
-  readonly received?: readonly (ResultOut & Resuming)[];
+  readonly received?: readonly ResultOut[];
+  /** Signals whose branches were stopped while they handled them. No receive gets them again, and they show as unread. */
+  readonly unfinished?: readonly ResultOut[];
   /** The code has more cases in a select than the journal has: see sdk/interpreter/added-cases.ts. */
   readonly addsCases?: true;
   /** Its code has thrown a bug, perhaps through a `finally`. It is there until the next commit. */
@@ -387,21 +389,12 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Resuming;
+export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning;
 
 /** Of a value that a stopped branch has not used: see sdk/interpreter/unused.ts. */
-export interface Resuming {
+export interface Returning {
   /** Of the entry of that branch. The run has the value again. */
   readonly returned?: true | undefined;
-  /** Of the value, and of the entry that receives it next: the steps that the branch had asked for. */
-  readonly steps?: readonly ResumedStep[];
-}
-
-export interface ResumedStep {
-  readonly is: string;
-  /** The operation from which its idempotency key follows. */
-  readonly keyOp: string;
-  readonly retry?: StepRetry;
 }
 
 /** The time of the turn that began with this result or iteration: see sdk/interpreter/clock.ts. Times of the log, in unix ms. */

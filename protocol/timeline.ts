@@ -288,7 +288,9 @@ function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
     const isUnread = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
     return [{ ...fired, ...times, ...(isUnread && { Status: "unread" }) }];
   });
-  const held = isEnd(seen.status) ? heldSignals(ownId, run, seen.done) : (run?.received ?? []);
+  const held = isEnd(seen.status)
+    ? heldSignals(ownId, run, seen.done)
+    : [...(run?.unfinished ?? []), ...(run?.received ?? [])];
   const received = held.flatMap(({ Op, Chan, Data, Select }): Draft[] => {
     if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];
     const message = openWait(`unread.${Select}`, [{ Op, Chan }], seen);

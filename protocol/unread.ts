@@ -14,9 +14,9 @@ export function signalsIn(id: string, results: readonly ResultOut[] = []): Resul
   );
 }
 
-/** The signals that have left the inboxes of a run, and that its code has not got. */
+/** The signals that have left the inboxes of a run, and that its code has not got or has not finished with. */
 export function heldSignals(id: string, run: StoredData | undefined, done: DoneData | undefined): ResultOut[] {
-  const received = signalsIn(id, run?.received);
+  const received = signalsIn(id, [...(run?.unfinished ?? []), ...(run?.received ?? [])]);
   // A termination keeps all results of the state. The worker that held it may have stored some of them.
   const stored = new Set([...(run?.journal ?? []).map(({ op }) => op), ...received.map(({ Select }) => Select)]);
   return [...received, ...signalsIn(id, done?.unread).filter(({ Select }) => !stored.has(Select))];

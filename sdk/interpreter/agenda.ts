@@ -18,7 +18,6 @@ import {
   readRetrySelect,
   startSelect,
   type JournalEntry,
-  type Resuming,
 } from "../../protocol/run.js";
 import { interruptionError } from "../../protocol/start.js";
 import { readError, writeError } from "../values/errors.js";
@@ -45,7 +44,7 @@ import {
 } from "./operations.js";
 import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
 import { explainLosses, isUnfinished, loseAttempt, startableSteps, wakeStep } from "./steps.js";
-import { noteResumed, settleHeldValues } from "./unused.js";
+import { settleHeldValues, watchVars } from "./unused.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
@@ -239,7 +238,7 @@ export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boole
 }
 
 /** Makes an entry of a result, unless the journal has one or the code no longer waits for it. */
-function record(run: Run, { steps, ...result }: ResultOut & Resuming): Turn | undefined {
+function record(run: Run, result: ResultOut): Turn | undefined {
   const { Select: op } = result;
   const { journal, loops } = run;
   run.registered.delete(op);
@@ -257,7 +256,7 @@ function record(run: Run, { steps, ...result }: ResultOut & Resuming): Turn | un
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
   const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);
-  Object.assign(entry, newMoment(run, entry), steps && { steps });
+  Object.assign(entry, newMoment(run, entry));
   journal.push(entry);
   addLoad(run, entry);
   return give(run, entry);
@@ -278,9 +277,9 @@ function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
 function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
+  watchVars(run, entry);
   run.given = entry;
   if (!run.isReplay) run.unstored.given.push(entry);
-  noteResumed(run, entry);
   enterEpoch(run, entry);
   run.clock = clockAfter(run.clock, entry, run.loops);
   if (op === cancelSelect) return wait && cancel(run, wait);

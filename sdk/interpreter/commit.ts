@@ -237,8 +237,8 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeli
 }
 
 /** An end that keeps nothing of the run still tells which signals it has not read. */
-function unreadOf({ origin, takeover }: Run): Pick<DoneData, "unread"> {
-  const unread = signalsIn(origin.id, takeover.received).map((one) => ({ ...one, Data: null }));
+function unreadOf({ origin, takeover, unfinished }: Run): Pick<DoneData, "unread"> {
+  const unread = signalsIn(origin.id, [...unfinished, ...takeover.received]).map((one) => ({ ...one, Data: null }));
   return unread.length > 0 ? { unread } : {};
 }
 

@@ -66,6 +66,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...retries,
     ...(ended.size > 0 && { ended: [...ended.values()] }),
     ...(received.length > 0 && { received }),
+    ...(run.unfinished.length > 0 && { unfinished: run.unfinished }),
     ...runNotes(run),
   };
   return Object.assign(format, headOf(run), rest);

@@ -31,8 +31,6 @@ export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
-  /** The stopped step that it continues, and whose idempotency key it has. */
-  readonly keyOp?: string | undefined;
   /** `sleeping`: between two attempts. Only {@link OpenOperations.setState} changes it. */
   readonly state: "due" | "running" | "sleeping";
   /** Why it was aborted, for example because the run was cancelled. No further attempt follows. */

@@ -408,7 +408,7 @@ export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false
   const inside = path && `${path}.`;
   const isInside = (branch: string) => (branch === path ? isStopped : branch.startsWith(inside));
   noteHeldValues(run, openIn(run, inside), isInside);
-  settleHeldValues(run, { prefix: inside, isInside });
+  settleHeldValues(run, inside);
 }
 
 /** To be called before the code of a scope is told that its time is over. */

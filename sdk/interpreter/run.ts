@@ -18,7 +18,6 @@ import type {
   Owed,
   Past,
   ProcessHeaders,
-  ResumedStep,
   RunningData,
   StepRetry,
   WrittenError,
@@ -144,9 +143,13 @@ export interface Run {
   readonly mayHaveBegun: MayHaveBegun;
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
-  /** A branch that is being stopped may hold a value, and a later step may continue its step: see unused.ts. */
+  /** A branch that is being stopped may hold a value: see unused.ts. */
   readonly held: Map<string, HeldValue>;
-  readonly resumed: Map<string, ResumedStep[]>;
+  /** The selects whose turns have changed the variables, and the JSON of those before the turn of `given`. */
+  readonly changedVars: Set<string>;
+  varsBefore: string | undefined;
+  /** See {@link RunningData.unfinished}. */
+  unfinished: readonly ResultOut[];
   /** For the log of the worker. The runner takes them. */
   readonly warnings: Set<string>;
   /** See {@link RunningData.addsCases}. */
@@ -193,11 +196,10 @@ export interface Move {
 }
 
 export interface HeldValue {
-  /** How far the branch has come with it. `tried`: a step has had only failed attempts. */
+  /** How far the branch has come with it. `tried`: it may have had an effect, but no work has ended. */
   readonly use: "none" | "tried" | "begun";
   /** The operations that are stopped. */
   readonly waits: readonly string[];
-  readonly steps: readonly ResumedStep[];
 }
 
 /** See places.ts. */
@@ -434,7 +436,9 @@ export function newRun(origin: Origin): Run {
     mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
     takeover: new Takeover(left, data.received),
     held: new Map(),
-    resumed: new Map(),
+    changedVars: new Set(),
+    varsBefore: undefined,
+    unfinished: data.unfinished ?? [],
     warnings: new Set(),
     addsCases: data.addsCases ?? false,
     clockMs: 0,

@@ -26,7 +26,6 @@ import {
   afterLostAttempt,
 } from "../../protocol/attempts.js";
 import { isOver, type Run } from "./run.js";
-import { takeResumed } from "./unused.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
 /** An attempt that the worker is to run. */
@@ -48,12 +47,10 @@ export type StepResult =
 export type NextAttempt = { readonly After: number } | { readonly At: number };
 
 export function newStep(run: Run, named: Named, name: string, policy: Policy): OpenStep {
-  const { keyOp, retry } = takeResumed(run, named) ?? {};
-  if (retry && !run.isReplay) run.retries.set(named.op, retry);
   // A step that was settled by hand has its outcome.
   const isExhausted = run.retries.get(named.op)?.isExhausted === true && !run.ended.has(named.op);
   const state = isExhausted || isSleeping(run, named.op) ? "sleeping" : "due";
-  return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false, isExhausted, keyOp };
+  return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false, isExhausted };
 }
 
 /** Whether a stored step waits for its timer. If the state has had no room for that, it joins the queue again. */

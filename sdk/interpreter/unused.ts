@@ -1,12 +1,12 @@
 /**
  * A branch can be stopped while it holds a value that it has received. This file decides what becomes of that value.
  *
- * | since the receive, the branch                     | the value                                                      |
- * | ------------------------------------------------- | -------------------------------------------------------------- |
- * | has only asked for a step, a send or a take       | returns to the run, and the next receive gets it               |
- * | has only had failed attempts of a step            | returns too. That step continues with its key and its attempts |
- * | waits for a timer, or is in the middle of its work | stays used, because the code may have counted it. A warning names it |
+ * | since the receive, the branch                              | the value                                        |
+ * | ---------------------------------------------------------- | ------------------------------------------------ |
+ * | has only asked for a step, a send or a take                | returns to the run, and the next receive gets it |
+ * | has begun a step, changed a variable, or waits for a timer | does not return, and the run shows it as unread  |
  *
+ * A value of the second row may have been counted, or have had its effect. Another receive would repeat that.
  * Code that gets an error in place of its step can still use the value. So the value returns only if that code ends without more work.
  */
 import type { ResultOut } from "../../protocol/answers.js";
@@ -16,14 +16,16 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import { exchangeIn } from "../../protocol/rewind/values.js";
-import type { JournalEntry, ResumedStep, RunningData } from "../../protocol/run.js";
-import { shortError } from "../../protocol/shorten.js";
+import type { JournalEntry, RunningData } from "../../protocol/run.js";
 import { excludeOlderWorkers } from "./earlier.js";
-import type { Named, Open, OpenStep } from "./open.js";
+import type { Open } from "./open.js";
 import { isBuiltIn, type HeldValue, type Run } from "./run.js";
 
 /** A receive that is further back in its branch has been dealt with. */
 const distanceMax = 20;
+/** Each commit repeats the unfinished signals. So a run keeps only the last ones, and only values with so many characters. */
+const unfinishedMax = 100;
+const valueLengthMax = 512;
 
 /**
  * To be called before these operations are stopped.
@@ -35,11 +37,10 @@ export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch
     const receive = isWorkOn(open) ? receiveBefore(run, open.op, holds) : undefined;
     // A branch that is stopped in the turn of its receive has caused that itself.
     if (receive === undefined || receive.op === run.given?.op) continue;
-    const held = run.held.get(receive.op) ?? { use: "none", waits: [], steps: [] };
-    const use = hasWorkAfter(run, receive, held.waits) ? "begun" : useBy(run, open);
+    const held = run.held.get(receive.op) ?? { use: "none", waits: [] };
+    const use = hasWorkAfter(run, receive, held.waits) ? "begun" : useBy(run, open, receive);
     if (use === "begun" && isTimer(open) && hasWorkAfter(run, receive, held.waits)) continue;
-    const steps = open.kind === "step" ? [...held.steps, resumedOf(run, open)] : held.steps;
-    run.held.set(receive.op, { use: furthest(held.use, use), waits: [...held.waits, open.op], steps });
+    run.held.set(receive.op, { use: furthest(held.use, use), waits: [...held.waits, open.op] });
   }
 }
 
@@ -53,22 +54,40 @@ function isTimer(open: Open): boolean {
   return open.kind === "select" && open.cases.every(({ Op }) => Op === caseOps.time);
 }
 
-function useBy({ retries, ended }: Run, open: Open): HeldValue["use"] {
+function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
+  if (isTimer(open) || hasChangedVars(run, receive)) return "tried";
   if (open.kind === "select")
     return open.cases.some(({ Op }) => Op === caseOps.send || Op === caseOps.take) ? "none" : "begun";
-  if (open.kind !== "step" || open.state === "running" || open.isAnnounced || ended.has(open.op)) return "begun";
-  return retries.has(open.op) ? "tried" : "none";
+  if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.ended.has(open.op)) return "tried";
+  return run.retries.has(open.op) ? "tried" : "none";
 }
 
 function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["use"] {
   return one === "begun" || other === "none" ? one : other;
 }
 
-function resumedOf({ retries }: Run, { op, is, keyOp = op }: OpenStep): ResumedStep {
-  const retry = retries.get(op);
-  if (retry === undefined) return { is, keyOp };
-  const { attempts, lost, error } = retry;
-  return { is, keyOp, retry: { is, attempts, error: shortError(error), ...(lost !== undefined && { lost }) } };
+/** To be called before the code gets an entry. It notes whether the turn before it has changed the variables. */
+export function watchVars(run: Run, entry: JournalEntry): void {
+  const { given, varsBefore } = run;
+  const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.process);
+  const text = isWatched || varsBefore !== undefined ? textOfVars(run) : undefined;
+  if (given && varsBefore !== undefined && varsBefore !== text) run.changedVars.add(given.op);
+  run.varsBefore = isWatched ? text : undefined;
+}
+
+function textOfVars({ vars }: Run): string {
+  try {
+    return JSON.stringify(vars);
+  } catch {
+    // The runner reports variables that are no JSON.
+    return "";
+  }
+}
+
+/** Whether the turn of this receive, or a later one of its branch, has changed the variables. */
+function hasChangedVars({ journal, changedVars }: Run, receive: JournalEntry): boolean {
+  const since = journal.entries.slice(journal.entries.lastIndexOf(receive));
+  return since.some(({ op }) => changedVars.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
 }
 
 /** The last receive before `op`, in its branch or in one around it. */
@@ -112,14 +131,11 @@ function hasWorkAfter({ journal }: Run, receive: JournalEntry, stopped: readonly
 
 /**
  * Decides about the held values whose branches have stopped.
- * @param ended a scope that ends now: the prefix of its operations, and which branches it stops without telling them
+ * @param ended the prefix of the operations of a scope that ends now
  */
-export function settleHeldValues(
-  run: Run,
-  ended?: { readonly prefix: string; readonly isInside: (branch: string) => boolean },
-): void {
-  for (const [op, { use, waits, steps }] of run.held) {
-    const isOver = ended !== undefined && op.startsWith(ended.prefix);
+export function settleHeldValues(run: Run, ended?: string): void {
+  for (const [op, { use, waits }] of run.held) {
+    const isOver = ended !== undefined && op.startsWith(ended);
     if (!isOver && waits.some((one) => run.open.has(one))) continue;
     run.held.delete(op);
     const receive = run.journal.get(op);
@@ -128,16 +144,24 @@ export function settleHeldValues(
     const goesOn = !isOver && [...run.open.values()].some((open) => open.op.startsWith(`${branch}.`));
     if (receive === undefined || value === undefined || goesOn) continue;
     if (use !== "begun" && hasWorkAfter(run, receive, waits)) continue;
-    // Code that was told of the stop may have wanted to give up a step that keeps failing.
-    const isUnused = use === "none" || (use === "tried" && isOver && ended.isInside(branch));
-    if (isUnused) giveBack(run, receive, { ...value, ...(steps.length > 0 && { steps }) });
-    else run.warnings.add(warningOf(run, value));
+    if (use === "none") giveBack(run, receive, value);
+    // A step that a timeout has aborted can still succeed.
+    else if (!waits.every((one) => readAs(run.journal.get(one), "step")?.result)) keepUnfinished(run, value);
   }
 }
 
-function giveBack(run: Run, receive: JournalEntry, value: NonNullable<RunningData["received"]>[number]): void {
+function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
   run.journal.replace({ ...receive, returned: true });
   run.takeover.keep(value);
+  run.unstored.hasOther = true;
+  excludeOlderWorkers(run);
+}
+
+function keepUnfinished(run: Run, value: ResultOut): void {
+  run.warnings.add(warningOf(run, value));
+  if (!isInboxOf(run.origin.id, String(value.Chan))) return;
+  const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
+  run.unfinished = [...run.unfinished, isSmall ? value : { ...value, Data: null }].slice(-unfinishedMax);
   run.unstored.hasOther = true;
   excludeOlderWorkers(run);
 }
@@ -150,33 +174,19 @@ function warningOf({ origin: { id }, names }: Run, { Chan }: ResultOut): string 
   return `a branch has received ${what}, and was stopped before it had finished with it. ${advice}`;
 }
 
-/** To be called when the code gets an entry. A value that has returned brings the steps that had been asked for with it. */
-export function noteResumed({ resumed }: Run, entry: JournalEntry): void {
-  if (entry.steps) resumed.set(branchOf(entry.op), [...entry.steps]);
-  else if (resumed.size > 0 && exchangeIn(entry)?.Op === caseOps.recv) resumed.delete(branchOf(entry.op));
-}
-
-/** The stopped step that this one continues, if there is one. */
-export function takeResumed({ resumed }: Run, { op, is }: Named): ResumedStep | undefined {
-  for (const [branch, steps] of resumed) {
-    const at = branch === "" || op.startsWith(`${branch}.`) ? steps.findIndex((step) => step.is === is) : -1;
-    if (at < 0) continue;
-    if (steps.length === 1) resumed.delete(branch);
-    return steps.splice(at, 1)[0];
-  }
-  return undefined;
-}
-
 /** After a rewind a stopped branch may go on again. It still has its value, so the run must not get that a second time. */
 export function withRevivedValues(probed: Run, data: RunningData): RunningData {
   const received = [...(data.received ?? [])];
+  const goesOn = (receive: string) =>
+    [...probed.open.values()].some(({ op }) => op.startsWith(`${branchOf(receive)}.`));
+  const hasReturned = (receive: string) => received.some(({ Select }) => Select === receive);
+  const unfinished = data.unfinished?.filter(({ Select }) => !goesOn(Select) && !hasReturned(Select));
   const journal = data.journal.map((entry) => {
-    const inside = `${branchOf(entry.op)}.`;
-    if (!entry.returned || ![...probed.open.values()].some(({ op }) => op.startsWith(inside))) return entry;
+    if (!entry.returned || !goesOn(entry.op)) return entry;
     const used = { ...entry, returned: undefined };
     const value = exchangeIn(used);
     const at = received.findIndex((one) => one.Chan === value?.Chan && one.At === value?.At);
     return at >= 0 && received.splice(at, 1) ? used : entry;
   });
-  return { ...data, journal, received };
+  return { ...data, journal, received, ...(unfinished && { unfinished }) };
 }

@@ -100,7 +100,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     }
   };
   try {
-    const key = idempotencyKey(runner.run.data, { op: step.keyOp ?? step.op, is: step.is });
+    const key = idempotencyKey(runner.run.data, step);
     if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
     if (step.aborted) controller.abort(step.aborted);
     const retryAfter = (pause: Duration) => void (next = { After: durationMs(pause) });

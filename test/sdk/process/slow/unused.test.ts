@@ -1,4 +1,4 @@
-/** A signal that a branch or a race has taken is handled once, returns to its inbox, or is named in a warning. */
+/** A signal that a branch or a race has taken is handled once, returns to its inbox, or is shown as unread. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -7,25 +7,22 @@ useTestCluster();
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 let booked: unknown[] = [];
-let keys: string[] = [];
 let warnings: string[] = [];
 let isDown = false;
 beforeEach(() => {
   booked = [];
-  keys = [];
   warnings = [];
   isDown = false;
 });
 
-const book = (p: ProcessContext, value: unknown, attempts = 10) =>
+const book = (p: ProcessContext, value: unknown) =>
   p.step(
     "book",
-    ({ idempotencyKey }) => {
-      keys.push(idempotencyKey);
+    () => {
       if (isDown) throw new Error("down");
       booked.push(value);
     },
-    { retry: { attempts, first: "10m", max: "10m" } },
+    { retry: { attempts: 10, first: "10m", max: "10m" } },
   );
 const booking: Code = async (p) => {
   for (;;) await book(p, await p.inbox("coupon"));
@@ -45,6 +42,7 @@ function deploy(code: Code, cached = 0) {
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const tell = (value: unknown, name = "coupon") => cluster.client.tell("job/1", name, value);
 const result = () => cluster.complete(cluster.client.result("job/1"));
+const unread = async () => (await cluster.client.getRun("job/1")).Unread;
 
 /** No worker runs when the values come, nor when the minute is over. */
 async function throughOutage(code: Code, send = () => tell("a").then(() => tell("b"))): Promise<void> {
@@ -131,35 +129,47 @@ describe("a branch is stopped before its step has begun", () => {
   });
 });
 
-describe.for([0, 10])("with %i cached runs, the step of a stopped branch is in its backoff", (cached) => {
-  test("and continues with its key", async () => {
-    isDown = true;
-    deploy((p) => twice(p, beside(booking)), cached);
-    await start();
-    await tell("a");
-    await cluster.advance("30s");
-    isDown = false;
-    await result();
-    expect([booked, keys.length, new Set(keys).size]).toEqual([["a"], 2, 1]);
+describe.for([0, 10])("with %i cached runs, a stopped branch has counted its signal in p.vars", (cached) => {
+  const counting = (work: Code): Code => {
+    const branch: Code = async (p) => {
+      const amount = Number(await p.inbox("coupon"));
+      p.vars["sum"] = Number(p.vars["sum"] ?? 0) + amount;
+      await work(p);
+    };
+    return (p) => twice(p, beside(branch)).then(() => p.vars["sum"]);
+  };
+
+  test("and its step has not begun, so the signal counts once and is unread", async () => {
+    await throughOutage(
+      counting((p) => book(p, 100)),
+      () => tell(100),
+    );
+    expect([await result(), booked, await unread()]).toEqual([100, [], { coupon: 1 }]);
   });
 
-  test("and uses up its attempts over the iterations", async () => {
-    isDown = true;
-    const branch: Code = async (p) => book(p, await p.inbox("coupon"), 3);
-    deploy((p) => p.loop(0, (_, p) => beside(branch)(p).then(() => 0)), cached);
+  test("and waits for a send, so the signal counts once and is unread", async () => {
+    await cluster.client.makeChannel("full", 0);
+    deploy(
+      counting((p) => p.send("full", 1)),
+      cached,
+    );
     await start();
-    await tell("a");
-    await expect(result()).rejects.toThrow("down");
-    expect([keys.length, new Set(keys).size]).toEqual([3, 1]);
+    await tell(100);
+    expect([await result(), await unread()]).toEqual([100, { coupon: 1 }]);
   });
 });
 
 test.for<[string, Code, boolean]>([
   ["waits for a timer", (p) => p.sleep("1h"), true],
+  [
+    "waits for the next attempt of its step",
+    (p) => p.step("down", () => Promise.reject(new Error("down")), { retry: { first: "10m" } }),
+    true,
+  ],
   ["has done a part of its work", (p) => p.step("first", () => (isDown = true)).then(() => book(p, "a")), true],
   ["has done its work, and sleeps", (p) => book(p, "a").then(() => p.sleep("1h")), false],
   ["waits for the next signal", (p) => p.inbox("coupon"), false],
-])("a branch that %s keeps its signal", async ([, rest, isWarned]) => {
+])("a branch that %s has counted its signal once", async ([, rest, isUnread]) => {
   const code: Code = (p) =>
     p.loop<number, number>(0, async (sum, p) => {
       await beside(async (p) => {
@@ -171,8 +181,27 @@ test.for<[string, Code, boolean]>([
   deploy(code);
   await start();
   await tell(5);
-  expect(await result()).toBe(5);
-  expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isWarned);
+  await cluster.advance("90s");
+  const { Records } = await cluster.client.getTimeline("job/1");
+  expect(Records.filter(({ Status }) => Status === "unread")).toHaveLength(Number(isUnread));
+  expect([await result(), await unread()]).toEqual([5, isUnread ? { coupon: 1 } : undefined]);
+  expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isUnread);
+});
+
+test.for<[string, () => Promise<unknown>]>([
+  ["a retry lets its branch continue", () => cluster.client.retry("job/1")],
+  ["a reset returns it", () => cluster.client.reset("job/1", "start")],
+])("a signal whose step was stopped is no longer unread after %s", async ([, repair]) => {
+  isDown = true;
+  deploy((p) => p.scope(async (p) => book(p, await p.inbox("coupon")), { timeout: "1m" }));
+  await start();
+  await tell("a");
+  await expect(result()).rejects.toMatchObject({ code: "timeout" });
+  expect(await unread()).toEqual({ coupon: 1 });
+  isDown = false;
+  await repair();
+  await result();
+  expect([booked, await unread()]).toEqual([["a"], undefined]);
 });
 
 describe.for([0, 10])("with %i cached runs, a receive that has lost a race", (cached) => {
