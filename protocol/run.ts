@@ -389,7 +389,13 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning;
+export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late;
+
+/** Of the last result of a step or a branch that is a case: see sdk/interpreter/event-order.ts. */
+export interface Late {
+  /** The select whose deadline was over before this result. */
+  readonly lateFor?: string;
+}
 
 /** Of a value that a stopped branch has not used: see sdk/interpreter/unused.ts. */
 export interface Returning {

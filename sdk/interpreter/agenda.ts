@@ -27,6 +27,7 @@ import type { Cancellation } from "./cancellation.js";
 import { clockAfter, newMoment } from "./clock.js";
 import { hasChanges } from "./commit.js";
 import { enterEpoch, newEpoch } from "./epochs.js";
+import { inEventOrder, postponesTimer } from "./event-order.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
@@ -73,13 +74,15 @@ export function takeTurn(run: Run): Turn | undefined {
 
 export interface Delivery {
   readonly results: readonly ResultOut[];
+  /** They came with the state, and not while this worker held it. */
+  readonly isHandedOut?: boolean;
   /** A worker had them before, and has left without a record. Each step that it could begin has lost an attempt. */
   readonly isRepeated?: boolean;
   /** Why it has left, if it has not died. */
   readonly why?: string | undefined;
 }
 
-export function addResults(run: Run, { results, isRepeated, why }: Delivery): void {
+export function addResults(run: Run, { results, isHandedOut = false, isRepeated, why }: Delivery): void {
   const steps = new Set<OpenStep>();
   const suspect = isRepeated ? [{ kind: "suspect", steps } as const] : [];
   if (why !== undefined) explainLosses(run, why);
@@ -88,8 +91,8 @@ export function addResults(run: Run, { results, isRepeated, why }: Delivery): vo
   run.agenda.push(...suspect);
   // A cancellation comes last, so that the code still gets what was received before it.
   const isLast = ({ Select }: ResultOut) => Number(Select === cancelSelect);
-  for (const result of [...results].sort((one, other) => isLast(one) - isLast(other)))
-    run.agenda.push({ kind: "result", result }, { kind: "takeover" }, ...suspect);
+  for (const result of inEventOrder(run, results).toSorted((one, other) => isLast(one) - isLast(other)))
+    run.agenda.push({ kind: "result", result, isHandedOut }, { kind: "takeover" }, ...suspect);
   if (isRepeated) run.agenda.push({ kind: "lose", steps, why });
   if (run.mayHaveBegun.steps.size > 0) run.agenda.push({ kind: "delivered" });
 }
@@ -108,6 +111,7 @@ function perform(run: Run, task: Task): Turn | undefined {
       return mismatch && { kind: "mismatch", mismatch };
     }
     case "result":
+      if (task.isHandedOut && !isOver(run) && postponesTimer(run, task.result)) return undefined;
       return takeResult(run, task.result);
     case "stepEnded":
       return endStep(run, task.entry);

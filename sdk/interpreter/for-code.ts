@@ -35,7 +35,6 @@ export {
   endScope,
   interrupt,
   interruptOne,
-  interruptSelect,
   isWaiting,
   leave,
   leaveCancellationToCode,
@@ -74,5 +73,6 @@ export { selectsMax } from "./selects.js";
 export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
+export { interruptForCase, isLateCase } from "./event-order.js";
 export { throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";

@@ -367,7 +367,7 @@ export interface Timer {
 /** agenda.ts says what each of these does. */
 export type Task =
   | { readonly kind: "replay"; readonly at: number }
-  | { readonly kind: "result"; readonly result: ResultOut }
+  | { readonly kind: "result"; readonly result: ResultOut; readonly isHandedOut: boolean }
   | { readonly kind: "stepEnded"; readonly entry: JournalEntry }
   | { readonly kind: "replayed" | "takeover" | "delivered" }
   | { readonly kind: "suspect" | "lose"; readonly steps: Set<OpenStep>; readonly why?: string | undefined };

@@ -131,12 +131,17 @@ export class Takeover {
 
 /** Whether a signal was sent after a deadline of the select. Other values have no time of sending, and count as early. */
 function isLateFor({ Choice, Cases }: SelectBody, event: ResultOut): boolean {
-  const chan = String(event.Chan);
-  const { t } = letterOf(event.Data);
-  if (Choice !== "timely" || typeof t !== "number" || !isInboxOf(ownerOf(chan) ?? "", chan)) return false;
-  // The clock of the sender may be ahead of the log.
-  const sentAt = Math.min(t, event.At);
+  const sentAt = sentAtOf(event);
+  if (Choice !== "timely" || sentAt === undefined) return false;
   return (Cases ?? []).some(({ At }) => At != null && instantMs(At) < sentAt);
+}
+
+/** When the signal in this result was sent. Undefined for other results. */
+export function sentAtOf({ Chan, Data, At }: ResultOut): number | undefined {
+  const chan = String(Chan);
+  const { t } = letterOf(Data);
+  // The clock of the sender may be ahead of the log.
+  return typeof t === "number" && isInboxOf(ownerOf(chan) ?? "", chan) ? Math.min(t, At) : undefined;
 }
 
 /** The case that takes an event of the old code, or -1. @param left the old select at the same place */

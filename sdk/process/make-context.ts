@@ -101,7 +101,7 @@ function branching(scope: Scope, instance: Instance) {
     // An error of a cancelled thread tells the one that awaits it.
     const then: typeof thread.then = (onValue, onError) =>
       thread.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
-    return running<T, PromiseLike<T>>({ then }, is, () => endScope(run, own, true));
+    return running<T, PromiseLike<T>>({ then }, { op, is }, () => endScope(run, own, true));
   };
 }
 
@@ -144,7 +144,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
       if (isWaiting(run, op)) instance.newSteps.push(label);
-      return running(result, label, () => endOperation(run, op));
+      return running(result, { op, is: label }, () => endOperation(run, op));
     },
     loop: (carry, body) =>
       runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance))),

@@ -5,8 +5,9 @@ import {
   deadlineStart,
   excludeOlderWorkers,
   freePlace,
-  interruptSelect,
+  interruptForCase,
   isCall,
+  isLateCase,
   isTake,
   newScope,
   placesMax,
@@ -152,9 +153,10 @@ export async function selectIn<C extends Cases>(
     for (const [tag, one] of own) {
       const end = (read: () => Settled<unknown>) => {
         ended.add(tag);
+        if (isLateCase(run, open, { op: operations.get(one) ?? "", is: one.label })) return;
         first ??= { tag, read };
         // Unless the service has chosen another case.
-        if (interruptSelect(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
+        if (interruptForCase(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
       };
       const failed = (error: unknown) => end(() => ({ ok: false, error: failureOf(error) }));
       one.then((value) => end(() => ({ ok: true, value })), failed);
@@ -241,8 +243,16 @@ function isRunning(one: Case<unknown>): one is Running<unknown> {
   return "~abort" in one;
 }
 
+/** The operations of the steps and threads that are cases. */
+const operations = new WeakMap<object, string>();
+
 /** Makes a case of a step or a thread. */
-export function running<T, P extends PromiseLike<T>>(one: P, label: string, abort: () => void): P & Running<T> {
+export function running<T, P extends PromiseLike<T>>(
+  one: P,
+  { op, is: label }: Pick<Open, "op" | "is">,
+  abort: () => void,
+): P & Running<T> {
+  operations.set(one, op);
   const refuse = () => {
     throw new SlctError("bad_request", `${label}: only p.select takes steps and threads`);
   };

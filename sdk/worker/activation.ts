@@ -188,7 +188,7 @@ class Activation {
     step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length, skewMs });
     try {
       const results = await readResults(this.#runtime.codingFor(this.#holder), Results);
-      await this.#runner.deliver(results, { isRepeated: attempt > 1 || why !== undefined, why });
+      await this.#runner.deliver(results, { isHandedOut: true, isRepeated: attempt > 1 || why !== undefined, why });
       if (mayHaveWayOut(this.#runner.run) && (await this.#dropWayOut())) return;
       for (let hasWorked = false; ;) {
         this.#holder.throwIfAborted();

@@ -1,0 +1,121 @@
+/**
+ * The earlier event wins, even if the events belong to different branches. Within one select the service decides that.
+ *
+ * | the run finds                                                 | so                                                   |
+ * | ------------------------------------------------------------- | ---------------------------------------------------- |
+ * | a timer, and an earlier signal whose branch receives again    | the timer is set again, and fires after that receive |
+ * | a branch that is a case has ended before the timer has fired  | the branch wins                                      |
+ * | a branch that is a case has ended after an overdue deadline   | the deadline wins                                    |
+ *
+ * A timer never waits for a step, because it may be the timeout of that step.
+ */
+import type { ResultOut } from "../../protocol/answers.js";
+import { readAs } from "../../protocol/format.js";
+import { caseOps } from "../../protocol/operation.js";
+import { exchangeIn } from "../../protocol/rewind/values.js";
+import type { JournalEntry } from "../../protocol/run.js";
+import { instantMs } from "../values/cases.js";
+import { excludeOlderWorkers } from "./earlier.js";
+import type { OpenSelect } from "./open.js";
+import { interruptSelect } from "./operations.js";
+import type { Run } from "./run.js";
+import { sentAtOf } from "./takeover.js";
+
+/** A select that fires within this time may have found its case ready, so its time is not that of its event. */
+const promptMsMax = 1000;
+
+/** The results of one write have the same time. If an overdue timer is among them, they get the order of their events. */
+export function inEventOrder(run: Run, results: readonly ResultOut[]): readonly ResultOut[] {
+  const isOverdue = (one: ResultOut) => one.Op === caseOps.time && dueAtOf(run, one) + promptMsMax < one.At;
+  const eventAt = (one: ResultOut) => (one.Op === caseOps.time ? dueAtOf(run, one) : (sentAtOf(one) ?? one.At));
+  // A signal wins against a timer with the same time, as it does within one select.
+  const isTimer = ({ Op }: ResultOut) => Number(Op === caseOps.time);
+  if (!results.some(isOverdue)) return results;
+  return results.toSorted(
+    (one, other) => one.At - other.At || eventAt(one) - eventAt(other) || isTimer(one) - isTimer(other),
+  );
+}
+
+function dueAtOf({ open, origin }: Run, { Select, Case, At }: ResultOut): number {
+  const select = open.get(Select);
+  const stored = origin.selects?.find(({ ID }) => ID === Select)?.Cases[Case]?.At;
+  const own = select?.kind === "select" && !select.heirs ? select.cases[Case]?.At : undefined;
+  return own == null ? (stored ?? At) : instantMs(own);
+}
+
+/**
+ * An inbox may have more signals that came before this timer, and only a stored receive can show that.
+ * @param result one of the hand-out, because only then the put-back makes the ID of its select free
+ * @returns whether the result is dropped, so that the next commit sets the timer again with its old time
+ */
+export function postponesTimer(run: Run, result: ResultOut): boolean {
+  const select = timerOf(run, result);
+  if (select === undefined || run.open.awake.size > 0) return false;
+  const At = dueAtOf(run, result);
+  const early = run.unstored.results.filter((one) => (sentAtOf(one) ?? Infinity) <= At).map(({ Chan }) => Chan);
+  const receivesAgain = [...run.open.newWaits].some(({ cases }) =>
+    cases.some(({ Op, Chan }) => Op === caseOps.recv && early.includes(Chan)),
+  );
+  // No later event may overtake the timer.
+  if (!receivesAgain || run.agenda.some((task) => task.kind === "result" && !timerOf(run, task.result))) return false;
+  run.registered.delete(select.op);
+  run.open.delete(select.op);
+  run.open.add(Object.assign(select, { cases: select.cases.with(result.Case, { Op: caseOps.time, At }) }));
+  return true;
+}
+
+/** The select of a timer that has fired, if the service would choose that timer again. */
+function timerOf({ open, origin }: Run, { Select, Op }: ResultOut): OpenSelect | undefined {
+  const select = open.get(Select);
+  if (Op !== caseOps.time || select?.kind !== "select" || select.heirs || !origin.hasTimely) return undefined;
+  const isPlain = select.cases.every((one) => one.Op === caseOps.time || one.Op === caseOps.recv);
+  return isPlain && select.choice !== "order" ? select : undefined;
+}
+
+/** Ends a select because a step or a branch among its cases has ended. A timer that has fired after that does not count. */
+export function interruptForCase(run: Run, select: OpenSelect): boolean {
+  const { op } = select;
+  const result = run.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+  if (result?.Op === caseOps.time && run.open.has(op) && !mayHaveGoneOn(run)) {
+    run.arrived = new Set([...run.arrived].filter((one) => one !== op));
+    run.unstored.handled.add(op);
+  }
+  return interruptSelect(run, select);
+}
+
+/** A worker up to 0.4 may have begun a step after the other choice, without a commit. */
+function mayHaveGoneOn({ mayHaveBegun }: Run): boolean {
+  return mayHaveBegun.steps.size > 0;
+}
+
+/**
+ * Whether a step or a branch among the cases of a select has ended after a deadline of that select. Workers up to 0.4 have let
+ * it win, so its last entry notes the decision for a replay.
+ */
+export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: string; readonly is: string }): boolean {
+  const dueAt = Math.min(...select.cases.flatMap(({ At }) => (At == null ? [] : instantMs(At))));
+  if (dueAt === Infinity || select.choice === "order" || !run.open.has(select.op)) return false;
+  const last = run.journal.entries.findLast((entry) => isResultOf(own, entry));
+  if (last === undefined || (eventAtOf(last) ?? 0) <= dueAt) return false;
+  if (last.lateFor === select.op) return true;
+  if (run.isReplay || mayHaveGoneOn(run)) return false;
+  run.journal.replace({ ...last, lateFor: select.op });
+  run.unstored.hasOther = true;
+  excludeOlderWorkers(run);
+  return true;
+}
+
+/** The branches that a `p.go` has started can continue after its end, so their entries say nothing about that. */
+function isResultOf({ op, is }: { readonly op: string; readonly is: string }, entry: JournalEntry): boolean {
+  const isInside = entry.op.startsWith(`${op}.`) && (is !== "go" || !entry.op.includes(".", op.length + 1));
+  return (entry.op === op || isInside) && readAs(entry, "wait", "step") !== undefined;
+}
+
+/** Undefined if the entry does not tell when its event has happened. */
+function eventAtOf(entry: JournalEntry): number | undefined {
+  const firedAt = readAs(entry, "wait")?.firedAt;
+  if (firedAt === undefined) return entry.now;
+  const value = exchangeIn(entry);
+  const hasWaited = firedAt > (entry.t ?? Infinity) + promptMsMax;
+  return (value && sentAtOf(value)) ?? (hasWaited ? firedAt : undefined);
+}
