@@ -159,7 +159,8 @@ function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
 
 function keepUnfinished(run: Run, value: ResultOut): void {
   run.warnings.add(warningOf(run, value));
-  if (!isInboxOf(run.origin.id, String(value.Chan))) return;
+  const isKnown = run.unfinished.some(({ Select }) => Select === value.Select);
+  if (isKnown || !isInboxOf(run.origin.id, String(value.Chan))) return;
   const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
   run.unfinished = [...run.unfinished, isSmall ? value : { ...value, Data: null }].slice(-unfinishedMax);
   run.unstored.hasOther = true;

@@ -188,6 +188,15 @@ test.for<[string, Code, boolean]>([
   expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isUnread);
 });
 
+test("a signal whose step was stopped by the failure of its iteration is unread once", async () => {
+  isDown = true;
+  deploy((p) => p.loop(0, (_, p) => beside(booking)(p).then(() => Promise.reject(new Failure("no")))));
+  await start();
+  await tell("a");
+  await expect(result()).rejects.toThrow("no");
+  expect(await unread()).toEqual({ coupon: 1 });
+});
+
 test.for<[string, () => Promise<unknown>]>([
   ["a retry lets its branch continue", () => cluster.client.retry("job/1")],
   ["a reset returns it", () => cluster.client.reset("job/1", "start")],
