@@ -128,7 +128,7 @@ function dropIteration(
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
   const inner = [...run.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
-  for (const map of [run.used, run.stopped, run.loops, run.ended, run.changedVars])
+  for (const map of [run.used, run.stopped, run.loops, run.ended, run.varChanges.selects])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.process)) return { dropped, spared, values: undefined, traces: {} };

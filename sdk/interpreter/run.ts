@@ -146,8 +146,7 @@ export interface Run {
   /** A branch that is being stopped may hold a value: see unused.ts. */
   readonly held: Map<string, HeldValue>;
   /** The selects whose turns have changed the variables, and the JSON of those before the turn of `given`. */
-  readonly changedVars: Set<string>;
-  varsBefore: string | undefined;
+  readonly varChanges: { readonly selects: Set<string>; before?: string | undefined };
   /** See {@link RunningData.unfinished}. */
   unfinished: readonly ResultOut[];
   /** For the log of the worker. The runner takes them. */
@@ -436,8 +435,7 @@ export function newRun(origin: Origin): Run {
     mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
     takeover: new Takeover(left, data.received),
     held: new Map(),
-    changedVars: new Set(),
-    varsBefore: undefined,
+    varChanges: { selects: new Set() },
     unfinished: data.unfinished ?? [],
     warnings: new Set(),
     addsCases: data.addsCases ?? false,

@@ -68,11 +68,12 @@ function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["us
 
 /** To be called before the code gets an entry. It notes whether the turn before it has changed the variables. */
 export function watchVars(run: Run, entry: JournalEntry): void {
-  const { given, varsBefore } = run;
+  const { given, varChanges } = run;
+  const { before } = varChanges;
   const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.process);
-  const text = isWatched || varsBefore !== undefined ? textOfVars(run) : undefined;
-  if (given && varsBefore !== undefined && varsBefore !== text) run.changedVars.add(given.op);
-  run.varsBefore = isWatched ? text : undefined;
+  const text = isWatched || before !== undefined ? textOfVars(run) : undefined;
+  if (given && before !== undefined && before !== text) varChanges.selects.add(given.op);
+  varChanges.before = isWatched ? text : undefined;
 }
 
 function textOfVars({ vars }: Run): string {
@@ -85,9 +86,9 @@ function textOfVars({ vars }: Run): string {
 }
 
 /** Whether the turn of this receive, or a later one of its branch, has changed the variables. */
-function hasChangedVars({ journal, changedVars }: Run, receive: JournalEntry): boolean {
+function hasChangedVars({ journal, varChanges }: Run, receive: JournalEntry): boolean {
   const since = journal.entries.slice(journal.entries.lastIndexOf(receive));
-  return since.some(({ op }) => changedVars.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
+  return since.some(({ op }) => varChanges.selects.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
 }
 
 /** The last receive before `op`, in its branch or in one around it. */
