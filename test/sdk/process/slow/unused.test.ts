@@ -136,7 +136,7 @@ describe.for([0, 10])("with %i cached runs, a stopped branch has counted its sig
       p.vars["sum"] = Number(p.vars["sum"] ?? 0) + amount;
       await work(p);
     };
-    return (p) => twice(p, beside(branch)).then(() => p.vars["sum"]);
+    return (p) => twice(p, beside(branch)).then(() => Number(p.vars["sum"]));
   };
 
   test("and its step has not begun, so the signal counts once and is unread", async () => {
