@@ -40,7 +40,8 @@ from ._workflows.loops import Done, loop
 from ._workflows.maps import map
 from ._workflows.selects import Request, free, inbox, request, select
 from ._workflows.step_context import StepContext, current_step
-from ._workflows.steps import Retry, Step, step
+from ._workflows.step_definitions import Retry
+from ._workflows.steps import Step, step
 
 __version__ = "0.4.0"
 

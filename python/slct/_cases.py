@@ -10,7 +10,7 @@ from ._decode import decode
 from ._encode import encode
 from ._errors import SlctError
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
-from ._workflows.branches import must_be_awaited
+from ._workflows.execution import branch_for, must_be_awaited
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -64,10 +64,8 @@ class Case(Generic[Value]):
         return object.__hash__(self)
 
     def __await__(self) -> Generator[Any, None, Value]:
-        # That module needs this one.
-        from ._workflows.selects import alone
-
-        value: Value = yield from alone(self).__await__()
+        execution = branch_for("Awaiting a case").execution
+        value: Value = yield from execution.wait_for_case(self).__await__()
         return value
 
 

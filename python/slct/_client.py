@@ -19,8 +19,8 @@ from ._runs import ASK_SECONDS, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
 from ._transport import Transport
-from ._workflows.branches import refuse_in_workflow
 from ._workflows.definitions import Workflow
+from ._workflows.execution import refuse_in_workflow
 
 if TYPE_CHECKING:
     import typing_extensions

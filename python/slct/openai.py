@@ -25,9 +25,11 @@ from openai.types import responses
 from ._errors import Failure, SlctError
 from ._request import Duration
 from ._workflows import agent_tracing
-from ._workflows.branches import Wire, current
+from ._workflows.execution import current
 from ._workflows.step_context import current_step
-from ._workflows.steps import Retry, step
+from ._workflows.step_definitions import Retry
+from ._workflows.steps import step
+from ._workflows.wire import Wire
 
 __all__ = ["Durable", "as_failures"]
 

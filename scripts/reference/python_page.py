@@ -27,7 +27,15 @@ A `Duration` is a number of seconds or a `timedelta`. A `datetime` needs a time 
 in a workflow, a `Case[T]`. Where a method raises a code such as `ended`, it raises an `SlctError` with that `code`."""
 
 SECTIONS = {
-    "Workflows and steps": ["definitions", "steps", "step_context", "context", "execution", "blocking"],
+    "Workflows and steps": [
+        "definitions",
+        "step_definitions",
+        "steps",
+        "step_context",
+        "context",
+        "execution",
+        "blocking",
+    ],
     "Waiting": ["selects", "_cases"],
     "Children, loops and maps": ["calls", "loops", "maps"],
     "Clients": ["_client", "_answers", "_streams", "_embedded"],

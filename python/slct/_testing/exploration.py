@@ -3,8 +3,9 @@
 import inspect
 import traceback
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, Protocol, TypeAlias
 
+from .._client import Client
 from .._errors import Failure, SlctError, frames_of
 from .._request import given
 from .._workflows.definitions import Workflow
@@ -12,12 +13,14 @@ from .._workflows.failures import _class_named
 from .._workflows.steps import Step
 from .transports import Control
 
-if TYPE_CHECKING:
-    from .cluster import Cluster
-
 Signals: TypeAlias = Mapping[str, object] | Sequence[tuple[str, object]]
 
 ANY: Any = object()
+
+
+class _Cluster(Protocol):
+    @property
+    def client(self) -> Client: ...
 
 
 class ExplorationFailed(AssertionError):
@@ -33,8 +36,8 @@ def step_names(steps: bool | Sequence[object]) -> bool | list[object]:
 
 def scenario_of(
     workflow: Workflow[Any, Any], input: object, signals: Signals, expect: Any, *, may_fail: bool
-) -> "Callable[[Cluster], None]":
-    def scenario(cluster: "Cluster") -> None:
+) -> Callable[[_Cluster], None]:
+    def scenario(cluster: _Cluster) -> None:
         __tracebackhide__ = True
         run = cluster.client.start(workflow, input, id="1")
         for name, data in signals.items() if isinstance(signals, Mapping) else signals:

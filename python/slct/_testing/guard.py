@@ -10,7 +10,7 @@ from datetime import date
 from types import FrameType
 from typing import Any
 
-from .._workflows.branches import current
+from .._workflows.execution import current
 from .._workflows.places import _owner
 
 _CLOCK = "reads the clock of the machine", "slct.now()"

@@ -14,8 +14,8 @@ from typing import Any, TypeAlias
 from agents import tracing
 from agents.tracing.scope import Scope
 
-from .branches import Branch, current
 from .context import now
+from .execution import Branch, current
 
 Position: TypeAlias = tuple[Any, Any]
 """The current trace and span."""

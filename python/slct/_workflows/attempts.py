@@ -16,13 +16,13 @@ from .._errors import SlctError
 from .._forms import to_json
 from .._large import Large, size_text, without_store
 from .._transfers import Transfers, is_lasting
-from .branches import Wire
 from .executions import ENVELOPE_BYTES
 from .mailbox import Mailbox
 from .session import Session
 from .step_context import StepContext
+from .step_definitions import StepCall
 from .step_runner import CANCELLED, StepRunner
-from .steps import StepCall
+from .wire import Wire
 
 # In seconds after the end of its session: an attempt that no host has asked for is stopped, and later forgotten.
 UNCLAIMED_MAX = 30

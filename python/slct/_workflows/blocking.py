@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from queue import SimpleQueue
 from typing import Any, NamedTuple, TypeVar
 
-from .branches import branch_for
+from .execution import branch_for
 
 T = TypeVar("T")
 

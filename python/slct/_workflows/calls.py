@@ -11,11 +11,12 @@ from .._encode import encode
 from .._errors import Failure
 from .._large import pack
 from .._request import Duration, given, instant, milliseconds
-from .branches import Wire, branch_for
 from .definitions import Workflow
+from .execution import branch_for
 from .failures import write_error
-from .steps import Retry, write_retry
+from .step_definitions import Retry, write_retry
 from .waits import Issued
+from .wire import Wire
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

@@ -16,12 +16,12 @@ from .._large import Large
 from .._request import given
 from .._settings import Settings, read_hosts
 from .._transfers import Recent, Transfers
-from .branches import Wire
 from .definitions import Batch, Debounce, Definitions, Workflow
 from .exchange import Exchange
 from .executions import Executions
 from .service import is_refusal
 from .session import Session
+from .wire import Wire
 
 
 @dataclass(frozen=True)

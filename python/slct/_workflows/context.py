@@ -9,8 +9,7 @@ from uuid import UUID
 
 from .._encode import encode
 from .blocking import invoke
-from .branches import branch_for, current
-from .execution import Info
+from .execution import Info, branch_for, current
 
 P = ParamSpec("P")
 

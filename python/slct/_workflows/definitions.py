@@ -12,8 +12,8 @@ from .._decode import check_readable
 from .._encode import encode, encode_with_forms
 from .._errors import Failure, SlctError
 from .._request import Duration, check_type, given, milliseconds
-from .branches import Wire
 from .inputs import decode_repeatably, default_at, sent_as
+from .wire import Wire
 
 In = TypeVar("In")
 Out = TypeVar("Out")

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from .branches import Scope, branch_for
+from .execution import Scope, branch_for
 from .failures import add_causes, bug_in
 
 T = TypeVar("T")
@@ -20,7 +20,7 @@ async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: 
         if not scope.is_over and (isinstance(error, asyncio.CancelledError) or bug_in(error) is None):
             if not is_shared and (interrupted := await _stop_tasks(scope)):
                 add_causes(error, interrupted)
-            for issued in [one for one in scope.unawaited.values() if one._kind == "quick"]:
+            for issued in [one.answer for one in scope.unawaited.values() if one.is_quick]:
                 with suppress(Exception):
                     await issued
         raise
@@ -39,8 +39,8 @@ async def _finish(scope: Scope, is_shared: bool) -> None:
         execution.warn(f"nothing has awaited the step {step}, so it is stopped")
     if not is_shared:
         await _stop_tasks(scope)
-    for issued in list(scope.unawaited.values()):
-        await issued
+    for unawaited in list(scope.unawaited.values()):
+        await unawaited.answer
     for task in scope.failed_tasks:
         if task._log_traceback:
             task.result()

@@ -13,13 +13,11 @@ from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import suppress
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar
 
-from .branches import Branch, Operation, Scope, Wire, current
+from .execution import Branch, Execution, Loop, Operation, Scope, current
 from .steps import Step
-
-if TYPE_CHECKING:
-    from .execution import Execution
+from .wire import Wire
 
 T = TypeVar("T")
 
@@ -77,10 +75,10 @@ class _Timer(asyncio.TimerHandle):
     operation: Operation | None = None
 
 
-class EventLoop(asyncio.AbstractEventLoop):
+class EventLoop(Loop):
     """Each method of the base class that is not defined here pauses the run."""
 
-    def __init__(self, execution: "Execution") -> None:
+    def __init__(self, execution: Execution) -> None:
         self._execution = execution
         self._ready: deque[asyncio.Handle] = deque()
         self._idle: deque[Callable[[], object]] = deque()
@@ -89,7 +87,6 @@ class EventLoop(asyncio.AbstractEventLoop):
         self._was_disturbed = False
 
     def run(self, begin: Callable[[], object]) -> None:
-        """Calls `begin`, and then runs the code until all of it waits. No task of another loop may be running."""
         outer, hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
         asyncio._set_running_loop(self)
         sys.set_asyncgen_hooks(None, self._close_generator)
@@ -120,11 +117,9 @@ class EventLoop(asyncio.AbstractEventLoop):
         return task
 
     def call_idle(self, callback: Callable[[], object]) -> None:
-        """Calls it when all code waits, which is when an event can come."""
         self._idle.append(callback)
 
     def unwind(self, task: "asyncio.Task[Any]") -> None:
-        """Ends a task in this turn. The garbage collector would run its `finally` in the middle of another run."""
         if not task.done() and task not in self._unwinding:
             self._unwinding[task] = 0
             task.cancel()
@@ -190,10 +185,6 @@ class EventLoop(asyncio.AbstractEventLoop):
         else:
             self._ready.append(timer)
 
-    def _branch(self) -> Branch:
-        branch = current.get()
-        return branch if branch is not None and branch.execution is self._execution else self._execution.main
-
     # What asyncio calls.
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
@@ -222,7 +213,7 @@ class EventLoop(asyncio.AbstractEventLoop):
         return self._set(_Timer(when, callback, args, self, context), {"At": _milliseconds(when)})
 
     def _set(self, timer: _Timer, case: Wire) -> _Timer:
-        branch = self._branch()
+        branch = self._execution.branch
         place = branch.here()
         operation = timer.operation = branch.expect(branch.issue("select", place, {"Cases": [case]}))
         operation.on_event = lambda: self._fire(timer, operation, place)
@@ -239,7 +230,7 @@ class EventLoop(asyncio.AbstractEventLoop):
     def create_future(self) -> "asyncio.Future[Any]":
         if sys._getframe(1).f_code is asyncio.wrap_future.__code__:
             self._execution.refuse(_NO_IO.format("wrap_future"))
-        branch = self._branch()
+        branch = self._execution.branch
         branch.futures += 1
         return _Future(self, f"{branch.path} {branch.futures}")
 
@@ -249,7 +240,7 @@ class EventLoop(asyncio.AbstractEventLoop):
                 raise TypeError(f"A task needs a coroutine, a case or a call: {coro!r}")
             coro = _awaited(coro)
         self._execution.watched = None
-        parent, callers = self._branch(), _asyncio_callers(sys._getframe(1))
+        parent, callers = self._execution.branch, _asyncio_callers(sys._getframe(1))
         if "as_completed" in callers:
             coro.close()
             self._execution.refuse(_NO_ORDER)

@@ -11,9 +11,9 @@ from .._errors import SlctError
 from .._forms import forms_in, references_in, to_json
 from .._large import Large
 from .._transfers import Recent, Transfers
-from .branches import Wire
 from .executions import Draft, write_turns
 from .failures import write_bug
+from .wire import Wire
 
 
 class Exchange:

@@ -1,31 +1,55 @@
-"""One execution of a workflow's function: events go in, and commands come out. It has no I/O and no clock."""
+"""One execution of a workflow: its operations, the branches that number them, and the scopes that end them."""
 
 import asyncio
 import contextvars
-import functools
 import logging
-from collections.abc import Awaitable, Callable, Mapping
+import weakref
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, NoReturn
+from random import Random
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from .._errors import frames_of
-from .._large import pack
 from . import places
-from .blocking import invoke
-from .branches import Branch, Operation, Scope, Wire
-from .definitions import Workflow
-from .endings import settled
-from .event_loop import EventLoop
 from .failures import Interruption, bug_in, causes_of, write_bug, write_error
-from .waits import Held
+from .step_definitions import StepCall
+from .wire import Wire
 
-if TYPE_CHECKING:
-    from .steps import StepCall
+T = TypeVar("T")
 
 log = logging.getLogger("slct.worker")
 
 # For `slct.testing`: they get the ID of a run and the exception that pauses it. The service keeps only its first line.
 bug_listeners: list[Callable[[str, BaseException], object]] = []
+
+current: ContextVar["Branch | None"] = ContextVar("slct.branch", default=None)
+
+
+def branch_for(what: str) -> "Branch":
+    if (branch := current.get()) is None:
+        raise RuntimeError(f"{what} works only in workflow code, and not in a step")
+    return branch
+
+
+def refuse_in_workflow(what: str) -> None:
+    if (branch := current.get()) is not None:
+        branch.execution.refuse(f"Workflow code cannot use {what}: move this into a step")
+
+
+def must_be_awaited(awaitable: T, what: str, place: str | None = None) -> T:
+    """Pauses the run if the calling line drops `awaitable`, before the code goes on as if it had taken effect."""
+    if (branch := current.get()) is not None:
+        place = place or branch.here()
+
+        def on_drop(_: object) -> None:
+            if current.get() is branch and not branch.scope.is_over and places.here() == place:
+                advice = "Give it to slct.block" if branch.execution.has_thread else "Write `await` before it"
+                branch.execution.pause_here(RuntimeError(f"{what} is never awaited, so it has no effect. {advice}"))
+
+        branch.execution.watched = weakref.ref(awaitable, on_drop)
+    return awaitable
 
 
 @dataclass(frozen=True)
@@ -39,12 +63,177 @@ class Info:
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
+class Held(NamedTuple):
+    """A cancellation that a value has overtaken. It is void once `task.cancelling()` is below `level`."""
+
+    error: asyncio.CancelledError
+    level: int
+
+
+class Unawaited(NamedTuple):
+    """A command with an answer that the code has not looked at yet. A quick one is never interrupted."""
+
+    answer: Awaitable[Any]
+    is_quick: bool
+
+
+class Loop(asyncio.AbstractEventLoop, ABC):
+    """What the event loop of an execution offers besides the methods of asyncio. event_loop.py implements it."""
+
+    @abstractmethod
+    def run(self, begin: Callable[[], object]) -> None:
+        """Calls `begin`, and then runs the code until all of it waits. No task of another loop may be running."""
+
+    @abstractmethod
+    def start(
+        self,
+        code: Coroutine[Any, Any, T],
+        branch: "Branch",
+        context: contextvars.Context | None = None,
+        name: Any = None,
+    ) -> "asyncio.Task[T]":
+        """Makes a task whose operations belong to `branch`."""
+
+    @abstractmethod
+    def call_idle(self, callback: Callable[[], object]) -> None:
+        """Calls it when all code waits, which is when an event can come."""
+
+    @abstractmethod
+    def unwind(self, task: "asyncio.Task[Any]") -> None:
+        """Ends a task in this turn. The garbage collector would run its `finally` in the middle of another run."""
+
+
+class Operation:
+    """A command that waits for its event."""
+
+    __slots__ = ("causes", "event", "is_interrupted", "on_event", "op", "scope", "step", "waiters")
+
+    def __init__(self, op: str, scope: "Scope") -> None:
+        self.op = op
+        self.scope = scope
+        self.event: Wire | None = None
+        # This operation, and those that were interrupted because of its event.
+        self.causes: list[str] = []
+        self.is_interrupted = False
+        self.waiters: list[asyncio.Future[None]] = []
+        self.on_event: Callable[[], object] | None = None
+        self.step: str | None = None
+
+    def take(self, event: Wire, causes: list[str]) -> None:
+        self.event, self.causes = event, causes
+        if self.on_event is not None:
+            self.on_event()
+        for waiter in self.waiters:
+            if not waiter.done():
+                waiter.set_result(None)
+        self.on_event, self.waiters = None, []
+
+
+class Scope:
+    """What ends together: the main function, an iteration, a map or a compensation."""
+
+    def __init__(self, execution: "Execution", parent: "Scope | None") -> None:
+        self._execution = execution
+        self._parent = parent
+        self._children: dict[Scope, None] = {}
+        # Its function has ended, and the tasks that are left clean up.
+        self.is_ending = False
+        # From then on its code sends no commands, and gets no events.
+        self.is_over: bool = parent is not None and parent.is_over
+        self.tasks: dict[asyncio.Task[Any], None] = {}
+        self.operations: dict[str, Operation] = {}
+        # Nobody has looked at these yet: commands with an answer, the places of calls, and tasks that have raised.
+        self.unawaited: dict[str, Unawaited] = {}
+        self.unawaited_calls: dict[str, str] = {}
+        self.failed_tasks: dict[asyncio.Task[Any], None] = {}
+        if parent is not None:
+            parent._children[self] = None
+
+    def note_awaited(self, call: str) -> None:
+        if self.unawaited_calls.pop(call, None) is None and self._parent is not None:
+            self._parent.note_awaited(call)
+
+    def end(self) -> None:
+        self.is_over = True
+        for child in list(self._children):
+            child.end()
+        if self._parent is not None:
+            self._parent._children.pop(self, None)
+        for op in self.operations:
+            self._execution.open.pop(op, None)
+            # After the main function the host still waits for its steps, and may ask for one of the last turn.
+            if self._parent is not self._execution.root:
+                self._execution.steps.pop(op, None)
+        for task in list(self.tasks):
+            self._execution.loop.unwind(task)
+
+
+class Branch:
+    __slots__ = ("_random", "count", "execution", "futures", "path", "place", "scope")
+
+    def __init__(self, execution: "Execution", path: str, scope: Scope, place: str | None = None) -> None:
+        self.execution = execution
+        self.path = path
+        self.scope = scope
+        # The last known line of the user's code, for commands that have none on their stack.
+        self.place = place
+        self.count = 0
+        self.futures = 0
+        self._random: tuple[int, Random] | None = None
+
+    @property
+    def next_op(self) -> str:
+        return f"{self.path}.{self.count + 1}" if self.path else str(self.count + 1)
+
+    @property
+    def random(self) -> Random:
+        epoch = self.execution.epoch
+        if self._random is None or self._random[0] != epoch:
+            suffix = f" {epoch}" if epoch else ""
+            self._random = epoch, Random(f"{self.execution.seed} {self.path}{suffix}")
+        return self._random[1]
+
+    def here(self) -> str | None:
+        return places.here(self.place)
+
+    def send(self, command: Wire, place: str | None = None) -> None:
+        if not self.scope.is_over:
+            if place is not None:
+                command["Place"] = place
+            self.execution.commands.append(command)
+
+    def issue(self, do: str, place: str | None, members: Wire, numbers: int = 1) -> str:
+        """Sends a command as the next operation, and returns its name."""
+        op = self.next_op
+        self.execution.watched = None
+        if not self.scope.is_over:
+            self.count += numbers
+            self.send({"Do": do, "Op": op, **members}, place)
+        return op
+
+    def expect(self, op: str) -> Operation:
+        operation = Operation(op, self.scope)
+        if not self.scope.is_over:
+            self.execution.open[op] = self.scope.operations[op] = operation
+        return operation
+
+
 class Execution:
-    def __init__(self, workflow: Workflow[Any, Any], start: Wire) -> None:
-        self._workflow = workflow
-        id = start["ID"]
-        self.info = Info(id, workflow.name, id.partition("/")[2], workflow.version, start.get("Headers") or {})
-        self.has_thread = not workflow.is_async
+    """What the code of one call of a workflow's function shares. turns.py drives it."""
+
+    def __init__(
+        self,
+        info: Info,
+        start: Wire,
+        *,
+        has_thread: bool,
+        new_loop: Callable[["Execution"], Loop],
+        wait_for_case: Callable[[Any], Coroutine[Any, Any, Any]],
+    ) -> None:
+        self.info = info
+        self.has_thread = has_thread
+        # A case is awaitable, but a client uses cases too, so their module knows nothing of selects in workflows.
+        self.wait_for_case = wait_for_case
         self.seed = start.get("Seed")
         self.scheduled_at: int | None = start.get("ScheduledAt")
         # That of the current event. A reset, a fork and a retry from a step begin a new one.
@@ -56,12 +245,9 @@ class Execution:
         self.now = 0
         # The code has asked the event loop for the time since the current event.
         self.has_read_clock = False
-        self.loop: EventLoop = EventLoop(self)  # type: ignore[abstract]
+        self.loop = new_loop(self)
         self.root = Scope(self, None)
-        self._main_scope = Scope(self, self.root)
-        self.main = Branch(self, "", self._main_scope)
-        # Compensations share a scope, because after a retry one of them can wait while the next ones run.
-        self._undoing = Scope(self, self.root)
+        self.main = Branch(self, "", Scope(self, self.root))
         self.commands: list[Wire] = []
         self.open: dict[str, Operation] = {}
         # By operation. The thread of the session reads it.
@@ -75,20 +261,14 @@ class Execution:
         # The operation of the current event, and those that the code has interrupted because of it.
         self.causes: list[str] = []
         self.interrupted: list[str] = []
-        self._is_timer = False
-        self._task: asyncio.Task[Any] | None = None
+        # The current event is that of a timer of the event loop.
+        self.is_timer = False
 
-    def turn(self, events: list[Wire]) -> list[Wire]:
-        """The code runs after each event, so its commands do not depend on how events are grouped into turns."""
-        self.commands = []
-        for event in events:
-            if not self.root.is_over:
-                self.loop.run(functools.partial(self._take, event))
-        self.watched = None
-        return self.commands
-
-    def forget(self) -> None:
-        self.loop.run(self.root.end)
+    @property
+    def branch(self) -> Branch:
+        """That of the code which runs."""
+        branch = current.get()
+        return branch if branch is not None and branch.execution is self else self.main
 
     def halt(self, command: Wire) -> None:
         """Sends the last command of this execution."""
@@ -105,7 +285,7 @@ class Execution:
 
     def pause_here(self, bug: Exception) -> None:
         """For an exception that has not been raised, and so has no frames."""
-        self.halt(write_bug(bug, self.loop._branch().here()) | {"Frames": frames_of(places.stack())})
+        self.halt(write_bug(bug, self.branch.here()) | {"Frames": frames_of(places.stack())})
 
     def refuse(self, message: str) -> NoReturn:
         """Pauses the run first, because a library may catch the error."""
@@ -130,7 +310,7 @@ class Execution:
 
     def interruption(self) -> Interruption | None:
         """The message for a cancellation that a timer has caused. A retry must repeat that timer too."""
-        if not self._is_timer:
+        if not self.is_timer:
             return None
         message = Interruption("its time is over")
         message.causes = self.causes
@@ -144,51 +324,3 @@ class Execution:
             self.pause(bug, places.of_error(error))
             return None
         return {"Error": write_error(error), "Causes": causes_of(error)}
-
-    def _take(self, event: Wire) -> None:
-        self.now = event.get("At") or self.now
-        self.has_read_clock = False
-        self.epoch = event.get("Epoch") or 0
-        self.causes, self.interrupted, self._is_timer = [], [], False
-        if "Op" in event:
-            self._answer(event)
-        elif "Start" in event:
-            self._task = self._begin(self.main, functools.partial(self._run, event["Start"]), {"Do": "end"})
-        elif "Cancel" in event and self._task is not None:
-            self.cancellation = event["Cancel"]
-            message = Interruption(event["Cancel"].get("Message", ""))
-            message.causes = self.causes
-            self._task.cancel(message)
-        elif "Undo" in event:
-            branch, undo = self.undos[event["Undo"]]
-            branch.scope = self._undoing
-            self._begin(branch, undo, {"Do": "next", "Key": event["Undo"]})
-
-    def _answer(self, event: Wire) -> None:
-        op = event["Op"]
-        self.steps.pop(op, None)
-        if (operation := self.open.pop(op, None)) is not None:
-            del operation.scope.operations[op]
-            self.causes, self._is_timer = [op], operation.on_event is not None
-            operation.take(event, self.causes)
-
-    async def _run(self, start: Wire) -> Any:
-        arguments = self._workflow.arguments(start.get("Input"))
-        return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
-
-    def _begin(self, branch: Branch, code: Callable[[], Awaitable[Any]], ending: Wire) -> "asyncio.Task[Any]":
-        scope = branch.scope
-
-        def end(task: "asyncio.Task[Any]") -> None:
-            try:
-                outcome: Wire | None = {"Value": task.result()}
-            except BaseException as error:
-                outcome = None if scope.is_over else self.outcome_of(error)
-            if outcome is not None and not scope.is_over:
-                branch.send(ending | outcome)
-                if scope is self._main_scope:
-                    scope.end()
-
-        task = self.loop.start(settled(scope, code, is_shared=scope is self._undoing), branch, contextvars.Context())
-        task.add_done_callback(end)
-        return task

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from .._errors import SlctError
 from .._forms import is_reference, to_json
 from .._large import Large, size_text, without_store
-from .branches import Wire
 from .definitions import Definitions
-from .execution import Execution
 from .failures import write_bug
-from .steps import StepCall
+from .step_definitions import StepCall
+from .turns import Turns
+from .wire import Wire
 
 log = logging.getLogger("slct.worker")
 
@@ -86,7 +86,7 @@ class Executions:
     def __init__(self, definitions: Definitions, bytes_max: int) -> None:
         self._workflows = definitions.workflows
         self._bytes_max = bytes_max - ENVELOPE_BYTES
-        self._all: dict[int, Execution] = {}
+        self._all: dict[int, Turns] = {}
         # Those with a thread that the host may keep. The one that has waited longest comes first.
         self._threaded: dict[int, None] = {}
 
@@ -105,9 +105,9 @@ class Executions:
 
     def step(self, run: int, op: str) -> tuple[str, StepCall] | None:
         """The ID of the run, and what the step calls."""
-        execution = self._all.get(run)
-        call = execution and execution.steps.get(op)
-        return (execution.info.id, call) if execution and call else None
+        driver = self._all.get(run)
+        call = driver and driver.execution.steps.get(op)
+        return (driver.execution.info.id, call) if driver and call else None
 
     def forget_all(self) -> None:
         for run in list(self._all):
@@ -115,21 +115,22 @@ class Executions:
 
     def _forget(self, run: int) -> None:
         self._threaded.pop(run, None)
-        if (execution := self._all.pop(run, None)) is not None:
-            execution.forget()
+        if (driver := self._all.pop(run, None)) is not None:
+            driver.forget()
 
     def _run(self, message: Wire) -> bytes | Draft:
-        execution = self._execution(message)
-        execution.is_replay, execution.moved = bool(message.get("Replay")), message.get("Moved")
+        driver = self._driver(message)
+        driver.execution.is_replay = bool(message.get("Replay"))
+        driver.execution.moved = message.get("Moved")
         turns: list[bytes] = []
         size = 0
         for events in message["Turns"]:
-            commands = execution.turn(events)
+            commands = driver.turn(events)
             if any(map(_is_large, commands)):
                 return Draft(message["N"], message["Run"], turns, commands, self._bytes_max - size)
             written = _write(commands, self._bytes_max - size)
             if isinstance(written, dict):
-                execution.forget()
+                driver.forget()
                 return write_turns(message["N"], [*turns, to_json([written])])
             turns.append(written)
             size += len(written) + 1
@@ -138,12 +139,12 @@ class Executions:
                 break
         return write_turns(message["N"], turns)
 
-    def _execution(self, message: Wire) -> Execution:
+    def _driver(self, message: Wire) -> Turns:
         run = message["Run"]
         if run not in self._all:
             start = message["Turns"][0][0]["Start"]
-            self._all[run] = Execution(self._workflows[start["Workflow"], start["Version"]], start)
-            if self._all[run].has_thread:
+            self._all[run] = Turns(self._workflows[start["Workflow"], start["Version"]], start)
+            if self._all[run].execution.has_thread:
                 self._threaded[run] = None
         elif run in self._threaded:
             self._threaded[run] = self._threaded.pop(run)

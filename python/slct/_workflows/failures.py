@@ -10,7 +10,7 @@ from .._decode import decode_whole
 from .._encode import encode
 from .._errors import ATTRIBUTES, Failure, SlctError, describe, main_error, read_error, split_details, trace_of
 from . import places
-from .branches import Wire
+from .wire import Wire
 
 # The most exceptions that are followed from one.
 ERRORS_MAX = 2048

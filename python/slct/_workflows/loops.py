@@ -13,11 +13,12 @@ from .._decode import decode_whole
 from .._hints import form_of
 from .._large import INLINE_STATE_BYTES_MAX, pack
 from .blocking import invoke
-from .branches import Branch, Operation, Scope, Wire, branch_for
 from .definitions import hint_of
 from .endings import settled
+from .execution import Branch, Operation, Scope, branch_for
 from .failures import causes_of, read_failure
 from .waits import Pending, arrival, begin, named
+from .wire import Wire
 
 State = TypeVar("State")
 T = TypeVar("T")

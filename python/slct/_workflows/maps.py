@@ -13,8 +13,8 @@ from .._encode import encode
 from .._errors import SlctError
 from .._pydantic import is_model
 from .blocking import invoke
-from .branches import Branch, Scope, branch_for
 from .endings import settled
+from .execution import Branch, Scope, branch_for
 from .failures import add_causes, bug_in, causes_of
 from .waits import Pending, begin, named, wait
 

@@ -11,10 +11,11 @@ from .._encode import encode
 from .._errors import Failure, SlctError, describe
 from .._large import pack
 from .._request import Namespace, milliseconds
-from .branches import Branch, Operation, Wire, branch_for
+from .execution import Branch, Operation, branch_for
 from .failures import read_failure
 from .inputs import decode_repeatably
 from .waits import Pending, begin, named, wait
+from .wire import Wire
 
 T = TypeVar("T")
 

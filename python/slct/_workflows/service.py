@@ -20,14 +20,14 @@ from .._forms import to_json
 from .._settings import Settings
 from .._transfers import Transfers
 from .attempts import Attempts
-from .branches import Wire
 from .definitions import Definitions
 from .exchange import Exchange
 from .executions import Executions
 from .mailbox import Mailbox
 from .session import Session
+from .step_definitions import Definition
 from .step_runner import StepRunner
-from .steps import Definition
+from .wire import Wire
 
 log = logging.getLogger("slct.worker")
 

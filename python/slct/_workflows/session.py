@@ -14,8 +14,8 @@ from .._errors import SlctError
 from .._failover import Failed, Response, read_response
 from .._forms import to_json
 from .._settings import Settings
-from .branches import Wire
 from .connection import Connection
+from .wire import Wire
 
 log = logging.getLogger("slct.worker")
 

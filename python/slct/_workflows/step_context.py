@@ -10,7 +10,8 @@ from typing import Any, Protocol
 
 from .._encode import encode, encode_with_forms
 from .._request import Duration, milliseconds
-from .branches import Wire, current
+from .execution import current
+from .wire import Wire
 
 current_attempt: ContextVar["StepContext | None"] = ContextVar("slct.step", default=None)
 

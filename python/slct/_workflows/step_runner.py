@@ -13,11 +13,12 @@ from .._errors import Failure, SlctError, describe, main_error
 from .._large import pack
 from .._request import given
 from .._threads import Threads
-from .branches import Wire
 from .failures import write_error
 from .mailbox import Mailbox
 from .step_context import StepContext, current_attempt
-from .steps import Definition, Step, StepCall
+from .step_definitions import Definition, StepCall
+from .steps import Step
+from .wire import Wire
 
 log = logging.getLogger("slct.worker")
 

@@ -2,10 +2,11 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator
-from typing import Any, Generic, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
-from .branches import Branch, Operation, Wire, branch_for, must_be_awaited
+from .execution import Branch, Held, Operation, Unawaited, branch_for, must_be_awaited
 from .failures import read_failure
+from .wire import Wire
 
 T = TypeVar("T")
 
@@ -14,13 +15,6 @@ Pending: TypeAlias = Coroutine[object, None, T]
 
 Kind = Literal["step", "select", "quick"]
 """A quick operation is never interrupted. A cancellation can hide the result of a step, but not that of a select."""
-
-
-class Held(NamedTuple):
-    """A cancellation that a value has overtaken. It is void once `task.cancelling()` is below `level`."""
-
-    error: asyncio.CancelledError
-    level: int
 
 
 def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Coroutine[Any, Any, T]:
@@ -95,7 +89,7 @@ class Issued(Generic[T]):
         self._kind: Kind = "select" if what == "ask" else "quick"
         self._read = read
         self._operation = branch.expect(branch.issue(what, branch.here(), members, numbers))
-        branch.scope.unawaited[self._operation.op] = self
+        branch.scope.unawaited[self._operation.op] = Unawaited(self, is_quick=self._kind == "quick")
 
     def __await__(self) -> Generator[Any, None, T]:
         operation = self._operation

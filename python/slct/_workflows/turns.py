@@ -1,0 +1,97 @@
+"""Drives one execution: events go in, and commands come out. It has no I/O and no clock."""
+
+import asyncio
+import contextvars
+import functools
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from .._large import pack
+from .blocking import invoke
+from .definitions import Workflow
+from .endings import settled
+from .event_loop import EventLoop
+from .execution import Branch, Execution, Info, Scope
+from .failures import Interruption
+from .selects import alone
+from .wire import Wire
+
+
+class Turns:
+    def __init__(self, workflow: Workflow[Any, Any], start: Wire) -> None:
+        self._workflow = workflow
+        id = start["ID"]
+        info = Info(id, workflow.name, id.partition("/")[2], workflow.version, start.get("Headers") or {})
+        self.execution = Execution(
+            info, start, has_thread=not workflow.is_async, new_loop=EventLoop, wait_for_case=alone
+        )
+        self._main_scope = self.execution.main.scope
+        # Compensations share a scope, because after a retry one of them can wait while the next ones run.
+        self._undoing = Scope(self.execution, self.execution.root)
+        self._task: asyncio.Task[Any] | None = None
+
+    def turn(self, events: list[Wire]) -> list[Wire]:
+        """The code runs after each event, so its commands do not depend on how events are grouped into turns."""
+        execution = self.execution
+        execution.commands = []
+        for event in events:
+            if not execution.root.is_over:
+                execution.loop.run(functools.partial(self._take, event))
+        execution.watched = None
+        return execution.commands
+
+    def forget(self) -> None:
+        self.execution.loop.run(self.execution.root.end)
+
+    def _take(self, event: Wire) -> None:
+        execution = self.execution
+        execution.now = event.get("At") or execution.now
+        execution.has_read_clock = False
+        execution.epoch = event.get("Epoch") or 0
+        execution.causes, execution.interrupted, execution.is_timer = [], [], False
+        if "Op" in event:
+            self._answer(event)
+        elif "Start" in event:
+            self._task = self._begin(execution.main, functools.partial(self._run, event["Start"]), {"Do": "end"})
+        elif "Cancel" in event and self._task is not None:
+            execution.cancellation = event["Cancel"]
+            message = Interruption(event["Cancel"].get("Message", ""))
+            message.causes = execution.causes
+            self._task.cancel(message)
+        elif "Undo" in event:
+            branch, undo = execution.undos[event["Undo"]]
+            branch.scope = self._undoing
+            self._begin(branch, undo, {"Do": "next", "Key": event["Undo"]})
+
+    def _answer(self, event: Wire) -> None:
+        execution = self.execution
+        op = event["Op"]
+        execution.steps.pop(op, None)
+        if (operation := execution.open.pop(op, None)) is not None:
+            del operation.scope.operations[op]
+            execution.causes, execution.is_timer = [op], operation.on_event is not None
+            operation.take(event, execution.causes)
+
+    async def _run(self, start: Wire) -> Any:
+        arguments = self._workflow.arguments(start.get("Input"))
+        return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
+
+    def _begin(self, branch: Branch, code: Callable[[], Awaitable[Any]], ending: Wire) -> "asyncio.Task[Any]":
+        execution = self.execution
+        scope = branch.scope
+
+        def end(task: "asyncio.Task[Any]") -> None:
+            try:
+                outcome: Wire | None = {"Value": task.result()}
+            except BaseException as error:
+                outcome = None if scope.is_over else execution.outcome_of(error)
+            if outcome is not None and not scope.is_over:
+                branch.send(ending | outcome)
+                if scope is self._main_scope:
+                    scope.end()
+
+        task = execution.loop.start(
+            settled(scope, code, is_shared=scope is self._undoing), branch, contextvars.Context()
+        )
+        task.add_done_callback(end)
+        return task
