@@ -11,7 +11,7 @@ import socket
 import threading
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 from . import _background, _gevent
 from ._activity import Activity, Runner
@@ -58,6 +58,7 @@ class Worker:
         grace: Duration = 10,
         lease: Duration | None = None,
         name: str | None = None,
+        guard: Literal["warn", "pause", "off"] = "warn",
     ) -> None:
         """The constructor makes no request.
 
@@ -75,6 +76,8 @@ class Worker:
             lease: How long a silent worker keeps its tasks, 1 to 3,600 s. It replaces the worker heartbeats. Set it if
                 a function holds the interpreter lock for seconds.
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
+            guard: What happens if workflow code reads the machine's clock or draws random numbers. "warn" logs the
+                line once. "pause" pauses the run, and makes workflow code several times slower.
         """
         if not isinstance(concurrency, int) or concurrency < 1:
             raise SlctError("bad_request", f"concurrency must be a whole number from 1: {concurrency!r}")
@@ -82,6 +85,8 @@ class Worker:
             raise SlctError("bad_request", f"lease must be 1 to {LEASE_MAX} seconds: {lease!r}")
         if name is not None and not re.fullmatch("[!-~]{1,119}", name):
             raise SlctError("bad_request", f"name must be 1 to 119 ASCII characters, without spaces: {name!r}")
+        if guard not in ("warn", "pause", "off"):
+            raise SlctError("bad_request", f'guard must be "warn", "pause" or "off": {guard!r}')
         self._client = client
         self._concurrency = concurrency
         self._grace = seconds(grace)
@@ -93,7 +98,8 @@ class Worker:
             settings = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
             namespace = settings.namespace or None
             options = given(Namespace=namespace, Concurrency=runs, Cached=cached, Lease=milliseconds(lease))
-            self._setup = Setup(Definitions(workflows, schedules, batches), settings, options, read_fakes(steps or {}))
+            definitions = Definitions(workflows, schedules, batches)
+            self._setup = Setup(definitions, settings, options, read_fakes(steps or {}), guard)
         # What serves the activities and the workflows. It is None until the worker runs.
         self._parts: list[Session | Service] | None = None
         self._is_stopped = False

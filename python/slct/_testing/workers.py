@@ -11,9 +11,7 @@ from .. import _background
 from .._client import Client
 from .._session import Session
 from .._worker import Worker
-from .._workflows.blocking import set_profile
 from .._workflows.service import Service
-from . import guard as guarding
 from .transports import Control, Plain, in_worker
 
 Activities: TypeAlias = Mapping[str, Sequence[Callable[..., Any]] | Mapping[str, Callable[..., Any]]]
@@ -64,7 +62,8 @@ class TestWorker:
         client = Client(url, namespace="", token="")
         self._control = control
         self._transport = client._transport = Plain(url)
-        self._worker = _Worker(client, **{"lease": LEASE, "name": "test", **options}, hosts=url)
+        mode = "pause" if guard else "off"
+        self._worker = _Worker(client, **{"lease": LEASE, "name": "test", **options}, hosts=url, guard=mode)
         self._is_killed = False
         for queue, functions in activities.items():
             named = functions.items() if isinstance(functions, Mapping) else [(None, one) for one in functions]
@@ -75,7 +74,7 @@ class TestWorker:
         }
         self._transport.on_poll = lambda path: None if polled[path].done() else polled[path].set_result(None)
         self._ended: Future[None] = Future()
-        threading.Thread(target=self._run, args=(guard,), name="slct-test-worker", daemon=True).start()
+        threading.Thread(target=self._run, name="slct-test-worker", daemon=True).start()
         self._until(self._worker.has_parts)
         for begun in [*(part.has_tried for part in self._services()), *polled.values()]:
             self._until(begun)
@@ -105,10 +104,8 @@ class TestWorker:
         wait([self._ended], END_MAX)
         _background.run(self._transport.close())
 
-    def _run(self, guard: bool) -> None:
+    def _run(self) -> None:
         in_worker.set(True)
-        if guard:
-            set_profile(guarding.watch)
         try:
             self._worker.run(stop_on=())
             self._ended.set_result(None)

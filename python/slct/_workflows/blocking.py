@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from queue import SimpleQueue
 from typing import Any, NamedTuple, TypeVar
 
-from .execution import branch_for
+from .execution import Execution, Profile, branch_for
 
 T = TypeVar("T")
 
@@ -27,16 +27,10 @@ class _Outcome(NamedTuple):
 
 class _Bridge(threading.local):
     queues: "tuple[SimpleQueue[Awaitable[Any] | _Outcome], SimpleQueue[_Outcome]] | None" = None
-    profile: Callable[..., object] | None = None
+    profile: Profile | None = None
 
 
 _bridge = _Bridge()
-
-
-def set_profile(function: Callable[..., object]) -> None:
-    """As `sys.setprofile`, and also for the threads of the workflows that this thread runs."""
-    _bridge.profile = function
-    sys.setprofile(function)
 
 
 def block(awaitable: Awaitable[T]) -> T:
@@ -47,8 +41,17 @@ def block(awaitable: Awaitable[T]) -> T:
     branch.place, branch.execution.watched = branch.here(), None
     asks, answers = _bridge.queues
     asks.put(awaitable)
-    value: T = answers.get().get()
+    outcome = answers.get()
+    _follow_guard(branch.execution)
+    value: T = outcome.get()
     return value
+
+
+def _follow_guard(execution: Execution) -> None:
+    """Each thread has its own profile function."""
+    if execution.profile is not _bridge.profile:
+        _bridge.profile = execution.profile
+        sys.setprofile(execution.profile)
 
 
 def can_block() -> bool:
@@ -69,14 +72,13 @@ async def invoke(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> 
 async def _in_thread(call: Callable[[], Any]) -> Any:
     asks: SimpleQueue[Awaitable[Any] | _Outcome] = SimpleQueue()
     answers: SimpleQueue[_Outcome] = SimpleQueue()
-    loop, profile = asyncio.get_running_loop(), _bridge.profile
+    execution = branch_for("await").execution
 
     def run() -> None:
-        if profile is not None:
-            set_profile(profile)
+        _follow_guard(execution)
         _bridge.queues = asks, answers
         # So that the function can build an `asyncio.gather` or a task.
-        asyncio._set_running_loop(loop)
+        asyncio._set_running_loop(execution.loop)
         try:
             outcome = _Outcome(call())
         except BaseException as error:
@@ -84,7 +86,9 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
         asyncio._set_running_loop(None)
         asks.put(outcome)
 
-    threading.Thread(target=contextvars.copy_context().run, args=(run,), name="slct-workflow", daemon=True).start()
+    thread = threading.Thread(target=contextvars.copy_context().run, args=(run,), name="slct-workflow", daemon=True)
+    # In an empty context, threads.py does not take it for a thread that the code has started itself.
+    contextvars.Context().run(thread.start)
     while not isinstance(asked := asks.get(), _Outcome):
         try:
             answers.put(_Outcome(await asked))

@@ -15,6 +15,7 @@ from contextlib import suppress
 from types import FrameType
 from typing import Any, NoReturn, TypeVar
 
+from .abandoned import abandon
 from .execution import Branch, Execution, Loop, Operation, Scope, current
 from .steps import Step
 from .wire import Wire
@@ -40,6 +41,10 @@ _NO_ORDER = (
     "asyncio.as_completed starts coroutines in an order that a replay cannot repeat. Give it tasks: "
     "as_completed([asyncio.create_task(one) for one in coroutines])"
 )
+_OWN_FUTURE = (
+    "asyncio.wait gets a future from a constructor, so its sets have another order in each replay. "
+    "Use create_future of the running loop, and asyncio.create_task ({})"
+)
 
 
 class _Future(asyncio.Future[T]):
@@ -51,6 +56,13 @@ class _Future(asyncio.Future[T]):
 
     def __hash__(self) -> int:
         return self._hash
+
+
+def hash_of_gather(future: Any) -> int:
+    """`gather` does not ask the loop for its future. So the hash of that future comes from those of its children."""
+    if not isinstance(future.get_loop(), EventLoop):
+        return object.__hash__(future)
+    return zlib.crc32(str([hash(child) for child in future._children]).encode())
 
 
 class _Task(asyncio.Task[T]):
@@ -92,6 +104,8 @@ class EventLoop(Loop):
         sys.set_asyncgen_hooks(None, self._close_generator)
         self._is_running = True
         try:
+            if self._execution.foreign_bug is not None:
+                self._execution.pause(self._execution.foreign_bug)
             if self._was_disturbed:
                 self._execution.pause(RuntimeError(_NO_IO.format("another thread or run has woken it")))
             begin()
@@ -149,9 +163,18 @@ class EventLoop(Loop):
                 self._unwinding[task] = count + 1
                 continue
             del self._unwinding[task]
-            stuck: Any = task
-            stuck._log_destroy_pending = False
-            self._without_effect(stuck.get_coro().close)
+            if not task.done():
+                self._abandon(task)
+
+    def _abandon(self, task: Any) -> None:
+        task._log_destroy_pending = False
+        advice = "Catch Exception, and let CancelledError pass"
+        self._execution.warn_once(f"its code catches each cancellation and waits again, so it is abandoned. {advice}")
+        asyncio._enter_task(self, task)
+        try:
+            self._without_effect(lambda: abandon(task.get_coro()))
+        finally:
+            asyncio._leave_task(self, task)
 
     def _close_generator(self, generator: AsyncGenerator[Any, Any]) -> None:
         """The garbage collector calls this at a moment that a replay cannot repeat."""
@@ -228,8 +251,11 @@ class EventLoop(Loop):
         return self._execution.now / 1000
 
     def create_future(self) -> "asyncio.Future[Any]":
-        if sys._getframe(1).f_code is asyncio.wrap_future.__code__:
+        caller = sys._getframe(1)
+        if caller.f_code is asyncio.wrap_future.__code__:
             self._execution.refuse(_NO_IO.format("wrap_future"))
+        if caller.f_code.co_name == "_wait" and caller.f_code.co_filename.startswith(_ASYNCIO):
+            self._check_order(caller.f_locals["fs"])
         branch = self._execution.branch
         branch.futures += 1
         return _Future(self, f"{branch.path} {branch.futures}")
@@ -281,6 +307,10 @@ class EventLoop(Loop):
 
     def get_exception_handler(self) -> None:
         return None
+
+    def _check_order(self, awaited: "set[asyncio.Future[Any]]") -> None:
+        if len(awaited) > 1 and any(type(one) in (asyncio.Future, asyncio.Task) for one in awaited):
+            self._execution.warn_once(_OWN_FUTURE.format(self._execution.branch.here()))
 
     def _disturb(self) -> None:
         if not self._was_disturbed and not self._execution.root.is_over:

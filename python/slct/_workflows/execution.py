@@ -9,7 +9,8 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from random import Random
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from types import FrameType
+from typing import Any, NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from .._errors import frames_of
 from . import places
@@ -19,10 +20,17 @@ from .wire import Wire
 
 T = TypeVar("T")
 
+Profile: TypeAlias = Callable[[FrameType, str, Any], object]
+"""A function for `sys.setprofile`."""
+
 log = logging.getLogger("slct.worker")
 
 # For `slct.testing`: they get the ID of a run and the exception that pauses it. The service keeps only its first line.
 bug_listeners: list[Callable[[str, BaseException], object]] = []
+
+# The warnings about the code that this process has logged, and the most of them.
+_warned: set[str] = set()
+WARNED_MAX = 1000
 
 current: ContextVar["Branch | None"] = ContextVar("slct.branch", default=None)
 
@@ -106,10 +114,11 @@ class Loop(asyncio.AbstractEventLoop, ABC):
 class Operation:
     """A command that waits for its event."""
 
-    __slots__ = ("causes", "event", "is_interrupted", "on_event", "op", "scope", "step", "waiters")
+    __slots__ = ("causes", "event", "is_interrupted", "on_event", "op", "place", "scope", "step", "waiters")
 
-    def __init__(self, op: str, scope: "Scope") -> None:
+    def __init__(self, op: str, scope: "Scope", place: str | None) -> None:
         self.op = op
+        self.place = place
         self.scope = scope
         self.event: Wire | None = None
         # This operation, and those that were interrupted because of its event.
@@ -169,7 +178,7 @@ class Scope:
 
 
 class Branch:
-    __slots__ = ("_random", "count", "execution", "futures", "path", "place", "scope")
+    __slots__ = ("_issued_at", "_random", "count", "execution", "futures", "path", "place", "scope")
 
     def __init__(self, execution: "Execution", path: str, scope: Scope, place: str | None = None) -> None:
         self.execution = execution
@@ -179,6 +188,7 @@ class Branch:
         self.place = place
         self.count = 0
         self.futures = 0
+        self._issued_at: str | None = None
         self._random: tuple[int, Random] | None = None
 
     @property
@@ -197,6 +207,8 @@ class Branch:
         return places.here(self.place)
 
     def send(self, command: Wire, place: str | None = None) -> None:
+        if self.execution.foreign_bug is not None:
+            self.execution.pause(self.execution.foreign_bug, place)
         if not self.scope.is_over:
             if place is not None:
                 command["Place"] = place
@@ -205,6 +217,7 @@ class Branch:
     def issue(self, do: str, place: str | None, members: Wire, numbers: int = 1) -> str:
         """Sends a command as the next operation, and returns its name."""
         op = self.next_op
+        self._issued_at = place
         self.execution.watched = None
         if not self.scope.is_over:
             self.count += numbers
@@ -212,7 +225,8 @@ class Branch:
         return op
 
     def expect(self, op: str) -> Operation:
-        operation = Operation(op, self.scope)
+        """Call it for the operation that this branch has issued last."""
+        operation = Operation(op, self.scope, self._issued_at)
         if not self.scope.is_over:
             self.execution.open[op] = self.scope.operations[op] = operation
         return operation
@@ -256,6 +270,10 @@ class Execution:
         self.held: dict[asyncio.Task[Any], Held] = {}
         # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
         self.watched: object = None
+        # What guard.py has chosen for the current event.
+        self.profile: Profile | None = None
+        # What another thread has found. Only the thread of the code can pause the run.
+        self.foreign_bug: Exception | None = None
         # The error of the event `Cancel`.
         self.cancellation: Wire | None = None
         # The operation of the current event, and those that the code has interrupted because of it.
@@ -296,6 +314,12 @@ class Execution:
     def warn(self, text: str) -> None:
         if not self.is_replay:
             log.warning("Run %s: %s", self.info.id, text)
+
+    def warn_once(self, text: str) -> None:
+        """For a mistake of the code, which all its runs have."""
+        if text not in _warned and len(_warned) < WARNED_MAX:
+            _warned.add(text)
+            log.warning("Workflow %s: %s", self.info.workflow, text)
 
     def drop(self, operation: Operation) -> None:
         if self.open.pop(operation.op, None) is not None:

@@ -8,6 +8,8 @@ from .._forms import is_reference, to_json
 from .._large import Large, size_text, without_store
 from .definitions import Definitions
 from .failures import write_bug
+from .guard import Guard, GuardMode
+from .standard_library import extend_standard_library
 from .step_definitions import StepCall
 from .turns import Turns
 from .wire import Wire
@@ -83,7 +85,9 @@ def _write(commands: list[Wire], bytes_max: int) -> bytes | Wire:
 class Executions:
     """One thread calls it, and no task may be running there. Only `step` is for any thread."""
 
-    def __init__(self, definitions: Definitions, bytes_max: int) -> None:
+    def __init__(self, definitions: Definitions, bytes_max: int, guard: GuardMode = "warn") -> None:
+        extend_standard_library()
+        self._guard = Guard(guard)
         self._workflows = definitions.workflows
         self._bytes_max = bytes_max - ENVELOPE_BYTES
         self._all: dict[int, Turns] = {}
@@ -143,7 +147,7 @@ class Executions:
         run = message["Run"]
         if run not in self._all:
             start = message["Turns"][0][0]["Start"]
-            self._all[run] = Turns(self._workflows[start["Workflow"], start["Version"]], start)
+            self._all[run] = Turns(self._workflows[start["Workflow"], start["Version"]], start, self._guard)
             if self._all[run].execution.has_thread:
                 self._threaded[run] = None
         elif run in self._threaded:

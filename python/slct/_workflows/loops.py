@@ -17,6 +17,7 @@ from .definitions import hint_of
 from .endings import settled
 from .execution import Branch, Operation, Scope, branch_for
 from .failures import causes_of, read_failure
+from .outer_variables import Collections, warn_of_assignments
 from .waits import Pending, arrival, begin, named
 from .wire import Wire
 
@@ -55,6 +56,7 @@ class _Loop:
         signature = signature_of(body)
         if not signature.parameters:
             raise TypeError("The body of a loop takes the state as its parameter")
+        warn_of_assignments(body, "the body of a loop")
         self._state_hint = hint_of(body, next(iter(signature.parameters.values())).annotation)
         self._result_hint = _result_hint(hint_of(body, signature.return_annotation))
         # A replay skips iterations, so it can only know that a cancellation came before the event of the loop.
@@ -66,7 +68,11 @@ class _Loop:
         operation = branch.expect(op)
         while "Branch" in (event := await self._event(branch, operation)):
             iteration = Branch(branch.execution, event["Branch"], Scope(branch.execution, branch.scope), self._place)
+            # Beside other tasks, nobody can tell who has changed a collection.
+            shared = Collections(self._body) if len(branch.scope.tasks) == 1 else None
             ending = await self._iterate(branch, iteration, event.get("Value"))
+            if shared is not None:
+                shared.warn_of_changes()
             iteration.scope.end()
             branch.send({"Do": "next", "Key": op, **ending}, self._place)
             operation = branch.expect(op)

@@ -5,7 +5,7 @@ import os
 import sys
 import traceback
 from collections.abc import Iterable, Iterator
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Literal
 
 from .._errors import OWN_FOLDER, STANDARD_FOLDER
@@ -20,6 +20,14 @@ def here(otherwise: str | None = None) -> str | None:
 
 def of_error(error: BaseException) -> str | None:
     return _first(reversed(list(traceback.walk_tb(error.__traceback__))), None)
+
+
+def is_of_user(code: CodeType) -> bool:
+    return _owner(code.co_filename) == "user"
+
+
+def of_code(code: CodeType) -> str:
+    return f"{_name(code.co_filename)}:{code.co_firstlineno}"
 
 
 def stack() -> Iterator[tuple[FrameType, int]]:

@@ -23,6 +23,7 @@ from .attempts import Attempts
 from .definitions import Definitions
 from .exchange import Exchange
 from .executions import Executions
+from .guard import GuardMode
 from .mailbox import Mailbox
 from .session import Session
 from .step_definitions import Definition
@@ -55,6 +56,7 @@ class Setup:
     # More fields of the first request.
     options: Wire
     fakes: Mapping[Definition, Callable[..., Any]]
+    guard: GuardMode
 
 
 class Service:
@@ -163,7 +165,7 @@ class Service:
                 self._io.post_soon(exchange.answer, answer)
 
     def _on_open(self, session: Session) -> None:
-        self._executions = Executions(self._setup.definitions, session.bytes_max)
+        self._executions = Executions(self._setup.definitions, session.bytes_max, self._setup.guard)
         self._has_opened = True
         log.log(logging.INFO if self._has_warned else logging.DEBUG, "Workflows run with %s", session.endpoint)
         self._note_tried()

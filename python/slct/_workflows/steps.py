@@ -10,7 +10,9 @@ from .._decode import decode_whole
 from .._request import Duration, given, milliseconds
 from .blocking import block, can_block
 from .execution import Branch, current
+from .outer_variables import warn_of_assignments
 from .step_definitions import Definition, Retry, StepCall
+from .threads import refuse_handed_step
 from .waits import Pending, begin, named, wait
 
 P = ParamSpec("P")
@@ -38,6 +40,7 @@ class Step(Generic[P, R]):
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         definition, branch = self._definition, current.get()
         if branch is None:
+            refuse_handed_step(definition.name)
             return definition.function(*self._bound, *args, **kwargs)
         if definition.is_async:
             return self._in_workflow(branch, args, kwargs)
@@ -54,6 +57,7 @@ class Step(Generic[P, R]):
         """Lets an `async def` await the step, even if the step is a plain `def`. Such a step runs in a thread."""
         if (branch := current.get()) is not None:
             return self._in_workflow(branch, args, kwargs)
+        refuse_handed_step(self._definition.name)
         call = functools.partial(self._definition.function, *self._bound, *args, **kwargs)
         return call() if self._definition.is_async else asyncio.to_thread(call)
 
@@ -142,6 +146,7 @@ def step(
     def define(function: Callable[..., Any], /) -> Step[Any, Any]:
         if not callable(function):
             raise TypeError(f"slct.step takes a function, and its options as keywords: {function!r}")
+        warn_of_assignments(function, "a step")
         return Step(Definition(function, name or function.__name__, retry, times))
 
     return define if function is None else define(function)

@@ -3,7 +3,7 @@
 import asyncio
 import contextvars
 import functools
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Hashable
 from typing import Any
 
 from .._large import pack
@@ -13,13 +13,15 @@ from .endings import settled
 from .event_loop import EventLoop
 from .execution import Branch, Execution, Info, Scope
 from .failures import Interruption
+from .guard import Guard
 from .selects import alone
 from .wire import Wire
 
 
 class Turns:
-    def __init__(self, workflow: Workflow[Any, Any], start: Wire) -> None:
+    def __init__(self, workflow: Workflow[Any, Any], start: Wire, guard: Guard) -> None:
         self._workflow = workflow
+        self._guard = guard
         id = start["ID"]
         info = Info(id, workflow.name, id.partition("/")[2], workflow.version, start.get("Headers") or {})
         self.execution = Execution(
@@ -36,12 +38,19 @@ class Turns:
         execution.commands = []
         for event in events:
             if not execution.root.is_over:
-                execution.loop.run(functools.partial(self._take, event))
+                with self._guard.watching(execution, self._kind_of(event)):
+                    execution.loop.run(functools.partial(self._take, event))
         execution.watched = None
         return execution.commands
 
     def forget(self) -> None:
+        self.execution.profile = None
         self.execution.loop.run(self.execution.root.end)
+
+    def _kind_of(self, event: Wire) -> Hashable:
+        operation = self.execution.open.get(event.get("Op", ""))
+        source = (operation.place, operation.step) if operation else event.get("Undo") or "Cancel" in event
+        return self._workflow, source, event.get("Case"), "Error" in event
 
     def _take(self, event: Wire) -> None:
         execution = self.execution

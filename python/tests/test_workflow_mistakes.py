@@ -1,0 +1,190 @@
+"""Code that a replay could not repeat, or that never ends: what a worker refuses, and what it warns of."""
+
+import asyncio
+import contextlib
+import gc
+import logging
+import random
+import threading
+import time
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from multiprocessing.pool import ThreadPool
+
+import pytest
+
+import slct
+from slct._workflows import execution
+from turns import Played, echo, value
+
+pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+
+POOL = ThreadPoolExecutor(1)
+effects = []
+
+
+@slct.step
+def pay(amount: int = 1) -> int:
+    effects.append(amount)
+    return amount
+
+
+@pytest.fixture(autouse=True)
+def warnings(caplog):
+    execution._warned.clear()
+    effects.clear()
+    return lambda: [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
+
+
+def in_own_thread(target):
+    thread = threading.Thread(target=target)
+    thread.start()
+    thread.join()
+
+
+def quietly():
+    with contextlib.suppress(Exception):
+        pay()
+
+
+def in_thread_pool():
+    with ThreadPool(2) as pool:
+        pool.map(pay, [1, 2])
+
+
+@pytest.mark.parametrize(
+    "hand_over",
+    [
+        lambda: POOL.submit(pay),
+        lambda: list(POOL.map(pay, [1])),
+        lambda: POOL.submit(lambda: pay()).result(),
+        lambda: POOL.submit(quietly).result(),
+        lambda: POOL.submit(lambda: asyncio.run(echo())).result(),
+        lambda: POOL.submit(in_own_thread, quietly).result(),
+        lambda: list(ProcessPoolExecutor(1).map(pay, [1])),
+        lambda: in_own_thread(pay),
+        lambda: in_own_thread(quietly),
+        in_thread_pool,
+    ],
+)
+@pytest.mark.parametrize("is_async", [True, False])
+def test_a_step_in_a_thread_of_the_code_is_refused(hand_over, is_async):
+    async def coroutine():
+        hand_over()
+
+    run = Played(coroutine if is_async else lambda: hand_over() and None)
+    assert (run.first, effects) == ("bug", [])
+    assert "to a thread or a process, where each replay would execute it again" in run.last["Message"]
+
+
+def test_a_pool_that_workflow_code_has_used_still_calls_steps_for_others():
+    with ThreadPoolExecutor(1) as pool:
+
+        async def code():
+            return pool.submit(pow, 2, 3).result()
+
+        assert Played(code).last["Value"] == 8
+        assert pool.submit(pay, 5).result() == 5
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+def test_a_worker_warns_once_of_each_clock_and_random_number(warnings, is_async):
+    async def coroutine():
+        time.time()
+        await slct.inbox("go")
+        random.random()
+
+    def function():
+        time.time()
+        slct.block(slct.inbox("go"))
+        random.random()
+
+    code = coroutine if is_async else function
+    for _ in range(2):
+        assert Played(code)(value("1")) == "end"
+    line = code.__code__.co_firstlineno
+    clock, chance = warnings()
+    assert clock.endswith(f"Use slct.now() (test_workflow_mistakes.py:{line + 1})")
+    assert chance.endswith(f"Use slct.random() or slct.uuid() (test_workflow_mistakes.py:{line + 3})")
+
+
+def test_a_rare_case_is_watched_after_many_others(warnings):
+    async def code():
+        while (await slct.select(often=slct.inbox("often"), rare=slct.inbox("rare"))).tag == "often":
+            pass
+        time.time()
+
+    run = Played(code)
+    run(*(value(str(number)) for number in range(1, 21)))
+    assert run({"Op": "21", "Case": 1}) == "end"
+    assert len(warnings()) == 1
+
+
+def test_a_worker_warns_of_outer_variables(warnings):
+    async def code():
+        total, seen = 0, []
+
+        @slct.step
+        async def add():
+            nonlocal total
+            total += 1
+
+        async def body(state):
+            seen.append(state)
+            return state + 1
+
+        await slct.loop(body, 0)
+
+    Played(code)({"Op": "1", "Branch": "1@0", "Value": 0})
+    step, loop = warnings()
+    assert "a step changes the outer variable total" in step
+    assert "the body of a loop changes the outer variable seen" in loop
+
+
+def test_the_futures_of_gather_have_one_order():
+    async def code():
+        done, _ = await asyncio.wait([asyncio.gather(asyncio.gather(echo())) for _ in range(8)])
+        return [one.result() for one in done]
+
+    runs = [Played(code) for _ in range(5)]
+    for run in runs:
+        assert run(*(value(f"{n}.1", n) for n in range(1, 9))) == "end"
+    assert len({str(run.last["Value"]) for run in runs}) == 1
+
+
+def test_a_worker_warns_of_a_future_that_has_no_repeatable_order(warnings):
+    async def code():
+        await asyncio.wait([asyncio.Future(), asyncio.create_task(echo())])
+
+    Played(code)
+    assert ["asyncio.wait gets a future from a constructor" in one for one in warnings()] == [True]
+
+
+async def stubborn(wait, rounds):
+    # The count ends a spin, which would otherwise hang the test.
+    while len(rounds) < 10_000:
+        try:
+            rounds.append(None)
+            await wait()
+        except BaseException:
+            pass
+
+
+async def within_a_timeout():
+    async with asyncio.timeout(5):
+        await echo(await slct.inbox("mail"))
+
+
+@pytest.mark.parametrize("wait", [lambda: slct.inbox("mail"), echo, lambda: asyncio.sleep(1), within_a_timeout])
+@pytest.mark.parametrize("shape", ["function", "task", "nested"])
+def test_code_that_catches_each_cancellation_is_abandoned(warnings, wait, shape):
+    rounds = []
+
+    async def code():
+        inner = stubborn(lambda: stubborn(wait, rounds), rounds) if shape == "nested" else stubborn(wait, rounds)
+        await (asyncio.create_task(inner) if shape == "task" else inner)
+
+    Played(code).forget()
+    count = len(rounds)
+    gc.collect()
+    assert len(rounds) == count < 1000
+    assert "so it is abandoned" in warnings()[0]
