@@ -51,7 +51,8 @@ function limitOf(body: NonNullable<Body["Limits"]>[number], where: string): Defi
 function partOf(raw: unknown, where: string): InputPart | undefined {
   const given = valueOf(raw, where) ?? undefined;
   if (given === undefined || given === "code") return given;
-  const { Field } = Object(given) as { readonly Field?: unknown };
+  const { Field, Default } = Object(given) as { readonly Field?: unknown; readonly Default?: unknown };
   if (typeof Field !== "string") refuse(`${where} must be "code", or name a field of the input: {"Field": "tenant"}.`);
-  return { Field: textOf(Field, `${where}.Field`) ?? "" };
+  const hasDefault = typeof Default === "string" || typeof Default === "number" || typeof Default === "boolean";
+  return { Field: textOf(Field, `${where}.Field`) ?? "", ...(hasDefault && { Default }) };
 }

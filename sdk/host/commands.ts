@@ -3,12 +3,14 @@
  */
 import { readAs } from "../../protocol/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
 import { isOver, lastOp, newScope, type Scope } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import type { Instance, OwnContext } from "../process/instance.js";
 import { loopDone, runLoop } from "../process/loop.js";
 import { causedBy, causesOf } from "../process/thrown.js";
 import { Failure, isSlctError } from "../values/errors.js";
+import { storedHeaders } from "../values/start.js";
 import { wrongName, type Branch, type Branches, type Operation } from "./branches.js";
 import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.js";
 import { bugAt, failureOf, wireErrorOf } from "./errors.js";
@@ -243,6 +245,8 @@ export class Commands {
         return void this.#main.free({ name: command.Value as string });
       case "vars":
         return void Object.defineProperties(this.#main.vars, Object.getOwnPropertyDescriptors(command.Value as object));
+      case "headers":
+        return void instance.setHeaders(storedHeaders(command.Value as ProcessHeaders).headers);
       case "next":
         return void this.#settle(command.Key, command);
       case "end":

@@ -24,7 +24,7 @@ export function definitionsOf(hello: Hello, surroundings: Surroundings): readonl
     ...Debounces.map(({ Name, Workflow, Version, Options }) =>
       debounce(Name, targetOf(own, Workflow, Version), Options),
     ),
-    ...(Schedules.length > 0 ? scheduler.workflows : []),
+    ...(hello.Scheduler || Schedules.length > 0 ? scheduler.workflows : []),
   ] as AnyProcess[];
   return [...own, ...library.map((one) => ({ ...one, readBytesMax: hostReadBytesMax }))];
 }

@@ -27,6 +27,8 @@ export interface Hello {
   readonly Cached?: number;
   readonly Lease?: number;
   readonly Epochs?: boolean;
+  readonly Scheduler?: boolean;
+  readonly Reports?: readonly string[];
   readonly Resumed?: boolean;
   readonly Attempts?: readonly string[];
   readonly Check?: { readonly Types?: string[]; readonly Ignore?: string[]; readonly Samples?: number };
@@ -126,7 +128,7 @@ export type OtherCommand =
   | { readonly Do: "refuse"; readonly Op: string; readonly Message: string }
   | { readonly Do: "defer"; readonly Op: string; readonly Key: string }
   | { readonly Do: "since"; readonly Op: string; readonly Version: string }
-  | { readonly Do: "free" | "vars" }
+  | { readonly Do: "free" | "vars" | "headers" }
   | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome)
   | ({ readonly Do: "end" } & Outcome)
   | ({ readonly Do: "bug" } & WireError);
@@ -148,13 +150,33 @@ export interface WireCase {
 
 /** `turns` is written as text by dialogue.ts, which has its events as text already. */
 export type HostMessage =
-  | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number }
+  | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number; readonly Reports?: true }
+  | Report
   | ({ readonly Is: "attempt"; readonly N: number } & AttemptOrder)
   | { readonly Is: "abort" | "stored" | "saved"; readonly N: number }
   | { readonly Is: "forget"; readonly Run: number }
   | { readonly Is: "log"; readonly Level: Level; readonly Text: string }
   | { readonly Is: "report"; readonly Report: CheckReport }
   | { readonly Is: "end"; readonly Code: string; readonly Reason: string };
+
+/** What a worker gets only if it lists the kind in `Reports`. */
+export type Report =
+  | { readonly Is: "polled"; readonly Result: string }
+  | { readonly Is: "load"; readonly Slots: number; readonly Running: number }
+  | {
+      readonly Is: "attempted";
+      readonly Workflow: string;
+      readonly Step: string;
+      readonly Result: string;
+      readonly For: number;
+    }
+  | {
+      readonly Is: "left";
+      readonly ID: string;
+      readonly Workflow: string;
+      readonly Result: string;
+      readonly Error: WireError | undefined;
+    };
 
 export interface AttemptOrder {
   readonly Run: number;

@@ -109,6 +109,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   since: object({ Op: text, Version: name, Value: flag }),
   free: object({ Value: name }),
   vars: object({ Value: record }),
+  headers: object({ Value: texts }),
   next: object({ Key: name }, { Done: flag, ...outcome }),
   end: object({}, outcome),
   bug: object({ Message: text }, { ...trace, Cause: error }),
@@ -149,6 +150,8 @@ const hello = object(
     ...{ Protocol: { const: protocolVersion }, Schedules: starters, Batches: starters, Debounces: starters },
     ...{ Namespace: name, Concurrency: { ...count, minimum: 1, maximum: concurrencyMax }, Cached: count },
     ...{ Lease: { ...ms, ...leaseMs }, Epochs: flag, Resumed: flag, Attempts: listOf(name) },
+    Scheduler: flag,
+    Reports: listOf(name),
     Check: object({}, { Types: listOf(name), Ignore: listOf(name), Samples: count }),
   },
 );

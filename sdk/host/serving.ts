@@ -11,7 +11,8 @@ import type { Logger } from "../worker/logger.js";
 import { settingsOf } from "../worker/options.js";
 import { Registry } from "../worker/registry.js";
 import type { Connection } from "./connect.js";
-import type { Hello } from "./messages.js";
+import type { Hello, Report } from "./messages.js";
+import { observerOf, reportLoad } from "./reports.js";
 import { targetOf } from "./starts.js";
 import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
 import { fromWire } from "./values.js";
@@ -23,6 +24,7 @@ export interface ServingOptions extends Connection {
   /** Aborts at the end of the session. */
   readonly signal: AbortSignal;
   readonly log: (level: Level, text: string) => void;
+  readonly report: (report: Report) => void;
   /** The worker has stopped, or the service refuses its token. */
   readonly onEnd: (refusal?: SlctError) => void;
 }
@@ -66,7 +68,10 @@ export class Serving {
     this.#options = options;
     this.#leaseMs = settings.leaseMs;
     this.#parts = assemble({ ...own, name: worker }, { client, settings, identify, hooks });
-    const { driver, declaring } = this.#parts;
+    const { driver, declaring, runtime } = this.#parts;
+    const reports = { kinds: hello.Reports ?? [], send: options.report };
+    if (reports.kinds.length > 0) runtime.reports.observer = observerOf(reports);
+    reportLoad(reports, () => ({ Slots: settings.concurrency, Running: driver.running }), signal);
     const unwatch = watch?.(driver);
     const strays = setTimeout(() => void (hello.Resumed && this.#takeStrays()), straysAfterMs);
     signal.addEventListener("abort", () => {

@@ -82,7 +82,7 @@ export class Session implements Surroundings {
     const work = hello.Check ? await this.#prepareCheck(connection) : await this.#prepareServing(connection);
     if (signal.aborted) throw signal.reason;
     return () => {
-      this.link.begin({ Is: "session", Session, BytesMax });
+      this.link.begin({ Is: "session", Session, BytesMax, ...(hello.Reports && { Reports: true }) });
       if (!signal.aborted) work();
     };
   }
@@ -132,6 +132,7 @@ export class Session implements Surroundings {
       workflows: this.definitions,
       signal: this.#life.signal,
       log: (Level, Text) => this.link.send({ Is: "log", Level, Text }),
+      report: (report) => this.link.send(report),
       onEnd: (refusal) => this.end(refusal ? endOf(refusal) : stopped),
     });
     return () => void (this.#serving = begin());

@@ -52,7 +52,15 @@ export interface Attempted {
   readonly isExhausted?: true;
 }
 
+/** Gets each event that the metrics count. A host passes them on to the program that has the code. */
+export interface Observer {
+  polled(result: "work" | "none" | "failed"): void;
+  attempted(subject: Subject, attempted: Attempted): void;
+  left(subject: Subject, result: "done" | "cancelled" | keyof typeof ends, error: unknown): void;
+}
+
 export class Reports {
+  observer: Observer | undefined;
   readonly #options: ReportsOptions;
   readonly #logger: Logger;
   readonly #repeats: Repeats;
@@ -81,6 +89,7 @@ export class Reports {
 
   polled(result: "work" | "none" | "failed"): void {
     this.#metrics?.polls.add({ result });
+    this.observer?.polled(result);
   }
 
   /** A line of the worker itself. */
@@ -125,13 +134,16 @@ export class Reports {
     }
     const error = outcome && "error" in outcome ? outcome.error : undefined;
     if (hasFailed) return this.left("failed", subject, error && readError(error));
-    this.#metrics?.processes.add({ process: subject.process, result: error ? "cancelled" : "done" });
+    const result = error ? "cancelled" : "done";
+    this.#metrics?.processes.add({ process: subject.process, result });
+    this.observer?.left(subject, result, error && readError(error));
   }
 
   /** This worker has a process no longer, because of an error. */
   left(result: keyof typeof ends, subject: Subject, error: unknown): void {
     const { step, attempt, ...one } = subject;
     this.#metrics?.processes.add({ process: one.process, result });
+    this.observer?.left(subject, result, error);
     const [level, what, advice] = ends[result];
     const where = step === undefined ? "" : ` in step ${step}, attempt ${attempt}`;
     const text = `${nameOf(one, this.#options.noun)} ${what}${where}`;
@@ -140,9 +152,11 @@ export class Reports {
     this.#failure(`${one.process} ${result}`, { level, subject, text, error, thrown, advice });
   }
 
-  attempted(subject: Subject, { result, seconds, thrown, isLast, isExhausted }: Attempted): void {
+  attempted(subject: Subject, attempted: Attempted): void {
+    const { result, seconds, thrown, isLast, isExhausted } = attempted;
     const { process, step = "" } = subject;
     this.#metrics?.steps.add({ process, step, result }, seconds);
+    this.observer?.attempted(subject, attempted);
     if (isLast) this.#lastErrors.set(subject, thrown);
     if (isLast || (result !== "retried" && result !== "failed")) return;
     if (isExhausted) {

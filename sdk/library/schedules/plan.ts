@@ -11,7 +11,7 @@ import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef } from "../../values/start.js";
 import type { Target } from "./runs.js";
 import type { Plan } from "./scheduler.js";
-import { timesOf, withRanges, type Timetable } from "./timetable.js";
+import { checkedTimes, type Timetable } from "./timetable.js";
 
 /** The times of a schedule, and what its runs carry. */
 export interface ScheduleOptions extends Timetable {
@@ -54,8 +54,7 @@ export function planOf<Input>(
   checkTimes(given, warn);
   checkTexts("headers", headers);
   checkLabels(labels);
-  const times = { ...given, ...(given.cron !== undefined && { cron: withRanges(given.cron) }) };
-  checkCron(times);
+  const times = named("cron", () => checkedTimes(given, Date.now()));
   return {
     process: targetOf(process, warn),
     ...storedInput(copyOfInput(process.wrap ? process.wrap(input) : input, "the input of a schedule")),
@@ -97,11 +96,6 @@ function zoneOf(timeZone: string): string {
     const advice = suggestion(city ?? timeZone, zones) ?? 'Write a name such as "Europe/Berlin".';
     throw new TypeError(`\`timeZone\` cannot be ${shown(timeZone)}. ${advice}`);
   }
-}
-
-function checkCron(times: Timetable): void {
-  if (named("cron", () => timesOf(times)(Date.now())) === undefined)
-    throw new TypeError(`\`cron\`: ${times.cron} is never due again.`);
 }
 
 function targetOf(process: MessageRef, warn: Warn): Target {

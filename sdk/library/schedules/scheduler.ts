@@ -14,13 +14,15 @@ import type { OwnContext } from "../../process/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
 import { forgottenRuns, holder, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
-import { countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
+import { checkedTimes, countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
   readonly process: Target;
   readonly times: Timetable;
   /** The expression as it was given, if `times` has it in another form. */
   readonly cron?: string;
+  /** The sender has no parser of cron expressions, so the worker checks `times`. This field is not stored. */
+  readonly isUnchecked?: true;
 }
 
 interface State {
@@ -65,7 +67,7 @@ const handlers: Handlers = {
   set: (o, given) => {
     // The message has the headers of the option and those of interceptors.
     const headers = Object.entries(o.headers).filter(([name]) => !traceHeader.test(name));
-    const plan = { ...given, ...(headers.length > 0 && { headers: Object.fromEntries(headers) }) };
+    const plan = { ...checked(o, given), ...(headers.length > 0 && { headers: Object.fromEntries(headers) }) };
     const { plan: old, next, replaced = [] } = o.state;
     const isOverdue = next !== undefined && next.at <= o.now();
     if (!isOverdue && JSON.stringify(plan) === JSON.stringify(old)) return;
@@ -146,6 +148,18 @@ export function runKey(name: string, at: number, trigger?: string): string {
 function planOf(o: Schedule): Plan {
   if (o.state.plan === undefined) throw new Failure(`there is no schedule ${o.key}`, { code: "not_found" });
   return o.state.plan;
+}
+
+function checked(o: Schedule, { isUnchecked, ...plan }: Plan): Plan {
+  if (!isUnchecked) return plan;
+  const { cron } = plan.times;
+  try {
+    const times = checkedTimes(plan.times, o.now());
+    return { ...plan, times, ...(cron !== undefined && times.cron !== cron && { cron }) };
+  } catch (error) {
+    const message = `the schedule ${o.key} has a wrong cron expression or time zone: ${(error as Error).message}`;
+    throw new Failure(message, { code: "bad_request" });
+  }
 }
 
 /** The run gets the ID that it would have had at its time, so no time has two runs. */

@@ -66,6 +66,16 @@ export function countTimes(after: Times, { first, now }: { readonly first: numbe
 /** The highest values of second, minute, hour, day, month, weekday and year. */
 const fieldMax = [59, 59, 23, 31, 12, 6, 9999];
 
+/**
+ * The timetable in the form in which it is stored.
+ * @throws Error if its `cron` or its `timeZone` is wrong, or if it has no time after `now`
+ */
+export function checkedTimes(given: Timetable, now: number): Timetable {
+  const times = { ...given, ...(given.cron !== undefined && { cron: withRanges(given.cron) }) };
+  if (timesOf(times)(now) === undefined) throw new TypeError(`${times.cron} is never due again.`);
+  return times;
+}
+
 /** Writes steps such as `0/15` as `0-59/15`, which workers of every release can read. */
 export function withRanges(cron: string): string {
   const fields = cron.trim().split(/\s+/);
