@@ -14,6 +14,8 @@ import type { Case } from "../tools/ledger/case.js";
 import { drawCase } from "../tools/ledger/draw.js";
 import { ruleNames } from "../tools/ledger/judge.js";
 import { explain, trialOf } from "../tools/ledger/ledger.js";
+import { drawPythonCase } from "../tools/ledger/python/draw.js";
+import { Interpreter } from "../tools/ledger/python/interpreter.js";
 import { reportOf } from "../tools/ledger/report.js";
 import { Summary } from "../tools/ledger/summary.js";
 import { choiceFlag, numberFlag, parseFlags } from "./flags.js";
@@ -25,6 +27,7 @@ const usage = `usage: npm run ledger -- [flags]
   --seed N     play only this seed, and print its program and its story
   --case JSON  the same for a case that was printed before
   --rule R     with --seed or --case: shrink the case first, while it breaks this rule
+  --python     draw programs in Python. $PYTHON names the interpreter (python3)
 `;
 const { values: flags } = parseFlags(usage, {
   options: {
@@ -33,6 +36,7 @@ const { values: flags } = parseFlags(usage, {
     seed: { type: "string" },
     case: { type: "string" },
     rule: { type: "string" },
+    python: { type: "boolean" },
   },
 });
 const first = numberFlag("from", flags.from, [0, 1e9]);
@@ -41,7 +45,13 @@ const seed = flags.seed === undefined ? undefined : numberFlag("seed", flags.see
 const rule = flags.rule === undefined ? undefined : choiceFlag("rule", flags.rule, ruleNames);
 
 const earlier = pathToFileURL(join(projectDir, "test/released/0.4.0/build/sdk.js"));
-const releases = { today: { ...sdk, ...schedules, createClient }, "0.4.0": (await import(earlier.href)) as Sdk };
+let interpreter: Interpreter | undefined;
+const releases = {
+  today: { ...sdk, ...schedules, createClient },
+  "0.4.0": (await import(earlier.href)) as Sdk,
+  python: () => (interpreter ??= new Interpreter(process.env["PYTHON"] ?? "python3", projectDir)),
+};
+const draw = flags.python ? drawPythonCase : drawCase;
 
 async function playOne(played: Case): Promise<void> {
   const { history, verdict } = await trialOf(played, releases);
@@ -53,9 +63,10 @@ async function playOne(played: Case): Promise<void> {
 async function playMany(): Promise<void> {
   const summary = new Summary();
   for (let next = first; next < first + count; next++) {
-    const { history, verdict } = await trialOf(drawCase(next), releases);
+    const { history, verdict } = await trialOf(draw(next), releases);
     summary.add(next, history, verdict);
-    for (const [name, sentence] of verdict) say(`--seed ${next} --rule ${name}: ${sentence}`);
+    for (const [name, sentence] of verdict)
+      say(`${flags.python ? "--python " : ""}--seed ${next} --rule ${name}: ${sentence}`);
   }
   say(`\n${summary.text()}`);
   if (summary.hasViolations) process.exitCode = 1;
@@ -66,5 +77,5 @@ function say(text: string): void {
 }
 
 if (flags.case !== undefined) await playOne(JSON.parse(flags.case) as Case);
-else if (seed !== undefined) await playOne(drawCase(seed));
+else if (seed !== undefined) await playOne(draw(seed));
 else await playMany();

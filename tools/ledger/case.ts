@@ -17,6 +17,8 @@ export const workflowNames = ["main", "child", "grandchild"] as const;
 export type WorkflowName = (typeof workflowNames)[number];
 
 export interface Program {
+  /** The language of its workflows. Its activities are always in TypeScript. Default: TypeScript. */
+  readonly language?: "python" | undefined;
   readonly main: Definition;
   readonly child?: Definition | undefined;
   readonly grandchild?: Definition | undefined;
@@ -75,6 +77,13 @@ export interface Wait {
   readonly isDeadline?: boolean | undefined;
   /** The code sleeps for this time after it has made its timer, and before it selects. */
   readonly first?: Duration | undefined;
+  /** In Python, the timer is an `asyncio.timeout`, or a second task in `asyncio.wait`. Default: one select. */
+  readonly idiom?: "timeout" | "wait" | undefined;
+}
+
+export interface Together {
+  /** In Python, the work runs in a `TaskGroup`, or in `asyncio.wait` with a cancellation of the rest. Default: `gather`. */
+  readonly idiom?: "group" | "wait" | undefined;
 }
 
 /** A `fixed` ID is the same in a run and its forks, and a `drawn` one is a `p.uuid()`. */
@@ -99,8 +108,8 @@ export type Statement =
   | { readonly kind: "uuid" }
   /** It reads the clock, charges, and reads it again. */
   | (Effect & { readonly kind: "clock" })
-  /** A branch books each signal in a step, until the scope around it has slept for this time. */
-  | { readonly kind: "listen"; readonly time: Duration }
+  /** A branch books each signal in a step, until the scope around it has slept for this time. With `wait`, two receives race. */
+  | { readonly kind: "listen"; readonly time: Duration; readonly idiom?: "wait" | undefined }
   /** It throws a TypeError until the correction is deployed: at once, through a `finally`, or in a function that it awaits later. */
   | { readonly kind: "bug"; readonly way?: "finally" | "unawaited" | undefined }
   /** It starts a child, executes `body`, and then awaits the child unless that is detached. */
@@ -123,9 +132,9 @@ export type Statement =
       readonly concurrency?: number | undefined;
       readonly isStaggered?: boolean | undefined;
     }
-  | { readonly kind: "go"; readonly body: Block; readonly other: Block }
+  | (Together & { readonly kind: "go"; readonly body: Block; readonly other: Block })
   /** A `Promise.all` of statements that are one operation each. */
-  | { readonly kind: "all"; readonly body: Block }
+  | (Together & { readonly kind: "all"; readonly body: Block })
   /** Careless code does not free its place in a `finally`. */
   | { readonly kind: "take"; readonly body: Block; readonly isCareless?: boolean | undefined }
   /** It has two iterations. */

@@ -3,9 +3,11 @@
  */
 import { definitionsOf, deskOf, type Sdk } from "./application.js";
 import { uses, type ReleaseName } from "./case.js";
+import type { Interpreter } from "./python/interpreter.js";
 import { LedgerWorker, type Fault, type Surroundings } from "./worker.js";
 
-export type Releases = Readonly<Record<ReleaseName, Sdk>>;
+/** The SDK of each release, and the interpreter for programs in Python. */
+export type Releases = Readonly<Record<ReleaseName, Sdk>> & { readonly python?: () => Interpreter };
 
 interface Trap {
   readonly fault: Fault;
@@ -92,7 +94,11 @@ export class Fleet {
     const build = { sdk, program: played.program, version, hasBug: version === 1, outside: worker.outside };
     const { workflows = [], activities = [] } = definitionsOf(build);
     const scheduler = played.story.some((action) => action.do === "schedule") ? sdk.scheduler.workflows : [];
-    worker.start({ workflows: [...workflows, ...scheduler], activities });
+    if (played.program.language === undefined)
+      return worker.start({ workflows: [...workflows, ...scheduler], activities });
+    if (this.#releases.python === undefined) throw new Error("a program in Python needs an interpreter");
+    worker.startPython(this.#releases.python());
+    if (scheduler.length + activities.length > 0) worker.start({ workflows: scheduler, activities });
   }
 
   #replace(worker: LedgerWorker): void {

@@ -7,6 +7,7 @@ type Tree = Readonly<Record<string, unknown>>;
 
 /** Without one of these fields, a case, a statement or an action has no meaning. */
 const requiredFields = [
+  "language",
   "seed",
   "program",
   "story",

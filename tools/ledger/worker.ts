@@ -2,7 +2,7 @@
  * One worker of any release, with its connections to the cluster and the bank. After its death it reaches neither, although its
  * code may continue in this process.
  */
-import type { Clock } from "../../sdk/client.js";
+import type { Client, Clock } from "../../sdk/client.js";
 import type { StepContext } from "../../sdk/sdk.js";
 import type { TestCluster } from "../../testkit/testing.js";
 import { Random, streamSeed } from "../random.js";
@@ -10,6 +10,8 @@ import { codecOf, type Definitions, type Sdk } from "./application.js";
 import type { Bank } from "./bank.js";
 import type { Case } from "./case.js";
 import type { History, Order, WorkerInfo } from "./history.js";
+import type { Interpreter } from "./python/interpreter.js";
+import { PythonSession } from "./python/session.js";
 import type { Outside } from "./statements.js";
 
 export type Fault = "dies before" | "dies after" | "loses the answer to";
@@ -19,6 +21,10 @@ export interface Surroundings {
   readonly cluster: TestCluster;
   readonly bank: Bank;
   readonly history: History;
+}
+
+interface Running {
+  readonly running: number;
 }
 
 export interface Hooks {
@@ -60,30 +66,81 @@ export class LedgerWorker {
   };
 
   start(definitions: Definitions): void {
-    const { cluster, played, history } = this.#around;
+    const { program } = this.#around.played;
     const { name } = this.info;
-    const random = new Random(streamSeed(played.seed, name));
-    const clock: Clock = { now: cluster.time.now, after: (ms, run) => this.#after(ms, run) };
-    const codec = codecOf(this.#sdk, played.program);
-    const client = this.#sdk.createClient({
-      ...codec,
+    const cache = program.alwaysReplays ? { cached: 0 } : {};
+    const slots = program.slots === undefined ? {} : { concurrency: program.slots };
+    const own = { client: this.#newClient(name), clock: this.#clock, name, logger: silence };
+    const worker = this.#sdk.worker({
+      ...definitions,
+      ...codecOf(this.#sdk, program),
+      ...cache,
+      ...slots,
+      ...own,
+      guard: "off",
+    });
+    worker.stopped.catch((error: unknown) => this.#noteEscape(error));
+    this.#holdTimeFor(worker);
+  }
+
+  /** Its workflows then run in Python. Their host shares the fate of this worker. */
+  startPython(interpreter: Interpreter): void {
+    const { name, version } = this.info;
+    const { program } = this.#around.played;
+    const client = this.#newClient(`${name} in Python`, { "slct-worker": name });
+    const connection = { client, clock: this.#clock, watch: (host: Running) => this.#holdTimeFor(host) };
+    const onError = (error: unknown) => this.#noteEscape(error);
+    const session = new PythonSession({
+      interpreter,
+      program,
+      version,
+      name,
+      connection,
+      outside: this.outside,
+      onError,
+    });
+    // Time also waits until the host has begun to poll.
+    const release = this.#holdTimeFor({ running: 1 });
+    session
+      .open()
+      .catch(onError)
+      .finally(() => setImmediate(release));
+    this.#life.signal.addEventListener("abort", () => session.close());
+  }
+
+  get #clock(): Clock {
+    return { now: this.#around.cluster.time.now, after: (ms, run) => this.#after(ms, run) };
+  }
+
+  #newClient(stream: string, headers: Record<string, string> = {}): Client {
+    const { seed, program } = this.#around.played;
+    const random = new Random(streamSeed(seed, stream));
+    return this.#sdk.createClient({
+      ...codecOf(this.#sdk, program),
       endpoints: "http://memory",
+      headers,
       fetch: (url, init) => this.#send(url, init),
-      clock,
+      clock: this.#clock,
       retry: patience,
       newSeed: () => random.bytes(16).toString("hex"),
     });
-    const cache = played.program.alwaysReplays ? { cached: 0 } : {};
-    const slots = played.program.slots === undefined ? {} : { concurrency: played.program.slots };
-    const options = { ...definitions, ...codec, ...cache, ...slots, client, clock, name, logger: silence };
-    const worker = this.#sdk.worker({ ...options, guard: "off" });
-    worker.stopped.catch((error: unknown) => this.isDead || history.add({ is: "escaped", error }));
+  }
+
+  /** @returns ends that */
+  #holdTimeFor(worker: Running): () => void {
+    const { guests } = this.#around.cluster;
     const running = () => this.#activeRuns(worker.running);
-    cluster.guests.add({
+    const guest = {
       get running() {
         return running();
       },
-    });
+    };
+    guests.add(guest);
+    return () => guests.delete(guest);
+  }
+
+  #noteEscape(error: unknown): void {
+    if (!this.isDead) this.#around.history.add({ is: "escaped", error });
   }
 
   kill(): void {
