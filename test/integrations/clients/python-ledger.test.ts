@@ -1,0 +1,24 @@
+/**
+ * Plays fixed seeds of the ledger (tools/ledger/README.md) with programs in Python.
+ */
+import { afterAll, expect, test } from "vitest";
+import { projectDir } from "../../../src/cli/local/project.js";
+import { explain, trialOf } from "../../../tools/ledger/ledger.js";
+import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
+import { Interpreter } from "../../../tools/ledger/python/interpreter.js";
+import { needs } from "../../needs.js";
+import { releases } from "../../sdk/releases.js";
+import { seedsFrom } from "../../seeds.js";
+
+/** To shrink a case, the test plays about a hundred smaller ones. */
+const timeout = 600_000;
+
+let interpreter: Interpreter | undefined;
+const withPython = { ...releases, python: () => (interpreter ??= new Interpreter("python3.11", projectDir)) };
+afterAll(() => interpreter?.close());
+
+test.runIf(needs("python3.11")).for(seedsFrom(1, 60))("seed %i keeps all rules", { timeout }, async (seed) => {
+  const played = drawPythonCase(seed);
+  const [rule] = (await trialOf(played, withPython)).verdict.keys();
+  if (rule !== undefined) expect.fail(await explain(played, rule, withPython));
+});
