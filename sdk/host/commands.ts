@@ -183,7 +183,8 @@ export class Commands {
     if (wire.Request !== undefined) operation.asked = selected as Operation["asked"];
     if (selected.error) operation.causes = causesOf(selected.error);
     const Error = selected.error && wireErrorOf(selected.error);
-    return Object.assign(answerOf(wire, selected), { Error });
+    const Returned = operation.received && this.#instance.run.journal.get(operation.received)?.returned;
+    return Object.assign(answerOf(wire, selected), { Error, Returned: Returned || undefined });
   }
 
   /** It has no answer, so the select of its result gets its error. */
@@ -225,7 +226,7 @@ export class Commands {
       case "interrupt":
         return void (operation && interrupt(instance, operation, this.#timer, command.Return));
       case "drop":
-        return void (operation && drop(instance, operation));
+        return void (operation && drop(instance, operation, command));
       case "refuse":
         return void refuse(instance, operation, command);
       case "reply":

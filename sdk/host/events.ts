@@ -14,9 +14,10 @@ import type { Answer, Event } from "./messages.js";
 export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;
   if (!("Op" in event)) return JSON.stringify({ ...event, At, Epoch });
-  const { Op, Branch, Case, Value, Headers, Closed, Error } = event;
+  const { Op, Branch, Case, Value, Headers, Closed, Error, Returned } = event;
   const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
-  return JSON.stringify({ Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Error, Epoch });
+  const outcome = { Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Returned, Error, Epoch };
+  return JSON.stringify(outcome);
 }
 
 /**
@@ -39,7 +40,7 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
       if (outcome === undefined) return;
       // A select that has refused a value waits again below its own name.
       const Op = entry.op.replace(/\.0\.\d+$/, "");
-      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case }), turn)}]`;
+      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case, Returned: entry.returned }), turn)}]`;
     }
   }
 }

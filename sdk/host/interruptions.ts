@@ -1,7 +1,15 @@
 /**
  * The commands that end an operation before its answer, or take an answer back.
  */
-import { cancelChild, interruptOne, leave, progressOf, type Open, type Run } from "../interpreter/for-code.js";
+import {
+  cancelChild,
+  interruptOne,
+  leave,
+  progressOf,
+  settleUnread,
+  type Open,
+  type Run,
+} from "../interpreter/for-code.js";
 import type { Instance } from "../process/instance.js";
 import { causedBy } from "../process/thrown.js";
 import { Failure, SlctError } from "../values/errors.js";
@@ -24,7 +32,12 @@ export function interrupt(
   instance.answer(answer);
 }
 
-export function drop({ run }: Instance, operation: Operation): void {
+export function drop(
+  { run }: Instance,
+  operation: Operation,
+  { Return, Unread }: { readonly Return?: boolean; readonly Unread?: boolean },
+): void {
+  if (operation.received !== undefined && (Return ?? Unread)) settleUnread(run, operation.received, Return === true);
   const open = openOf(run, operation);
   if (open?.kind === "select") leave(run, open);
 }

@@ -122,7 +122,7 @@ export interface Start {
 
 export type OtherCommand =
   | { readonly Do: "interrupt"; readonly Op: string; readonly Return?: boolean }
-  | { readonly Do: "drop"; readonly Op: string }
+  | { readonly Do: "drop"; readonly Op: string; readonly Return?: boolean; readonly Unread?: boolean }
   | { readonly Do: "finish"; readonly Op: string; readonly Failed?: boolean }
   | { readonly Do: "reply"; readonly Op: string; readonly Error?: WireError }
   | { readonly Do: "refuse"; readonly Op: string; readonly Message: string }
@@ -209,5 +209,7 @@ export interface Answer {
   readonly Value?: unknown;
   readonly Headers?: ProcessHeaders | undefined;
   readonly Closed?: true | undefined;
+  /** In a replay: a later `drop` has returned this value. */
+  readonly Returned?: true | undefined;
   readonly Error?: WireError | undefined;
 }

@@ -76,3 +76,4 @@ export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";
+export { settleUnread } from "./unused.js";

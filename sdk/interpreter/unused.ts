@@ -151,6 +151,15 @@ export function settleHeldValues(run: Run, ended?: string): void {
   }
 }
 
+/** The code of another SDK has found that nothing reads the value of this receive. @param returns the next receive gets it */
+export function settleUnread(run: Run, op: string, returns: boolean): void {
+  const receive = run.journal.get(op);
+  const value = receive && exchangeIn(receive);
+  if (run.isReplay || receive === undefined || value === undefined || replyKeyIn(value.Data)) return;
+  if (returns) giveBack(run, receive, value);
+  else keepUnfinished(run, value);
+}
+
 function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
   run.journal.replace({ ...receive, returned: true });
   run.takeover.keep(value);

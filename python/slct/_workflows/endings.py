@@ -23,7 +23,9 @@ async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: 
             for issued in [one.answer for one in scope.unawaited.values() if one.is_quick]:
                 with suppress(Exception):
                     await issued
+            scope.settle_receipts()
         raise
+    scope.settle_receipts()
     return value
 
 

@@ -6,18 +6,17 @@ import functools
 import inspect
 import logging
 import math
-import os
 import sys
 import zlib
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import suppress
-from types import FrameType
 from typing import Any, NoReturn, TypeVar
 
 from .abandoned import abandon
 from .execution import Branch, Execution, Loop, Operation, Scope, current
 from .steps import Step
+from .tasks import ASYNCIO, Task, asyncio_callers
 from .wire import Wire
 
 T = TypeVar("T")
@@ -33,7 +32,6 @@ DELAY_MAX = 999 * 365 * 86400
 # How often a task of a scope that is over may catch its cancellation and wait again.
 UNWINDS_MAX = 100
 
-_ASYNCIO = os.path.dirname(asyncio.__file__) + os.sep
 _NO_IO = "Workflow code cannot do I/O or use threads ({}): move this into a step"
 _NO_THREAD = "Workflow code cannot run {0} in a thread: put @slct.step on {0}, or call that code in a step"
 _NO_TIMER = "A timer could not be set: {}. Each sleep and each timeout is a wait, and slct.map limits their number"
@@ -63,24 +61,6 @@ def hash_of_gather(future: Any) -> int:
     if not isinstance(future.get_loop(), EventLoop):
         return object.__hash__(future)
     return zlib.crc32(str([hash(child) for child in future._children]).encode())
-
-
-class _Task(asyncio.Task[T]):
-    def __init__(self, code: Coroutine[Any, Any, T], branch: Branch, **options: Any) -> None:
-        self._hash = zlib.crc32(branch.path.encode())
-        self.branch = branch
-        self.scope = branch.scope
-        self.creator = asyncio.current_task()
-        # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
-        self.is_timed_out = False
-        super().__init__(code, loop=branch.execution.loop, **options)
-
-    def __hash__(self) -> int:
-        return self._hash
-
-    def cancel(self, msg: Any = None) -> bool:
-        self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(_asyncio_callers(sys._getframe(1)))
-        return super().cancel(self.branch.execution.interruption() if msg is None else msg)
 
 
 class _Timer(asyncio.TimerHandle):
@@ -113,6 +93,7 @@ class EventLoop(Loop):
             while self._idle or self._unwinding:
                 self._idle.popleft()() if self._idle else self._unwind_again()
                 self._run_ready()
+            self._execution.settle_dropped_receipts()
         finally:
             self._is_running = False
             sys.set_asyncgen_hooks(*hooks)
@@ -120,10 +101,10 @@ class EventLoop(Loop):
 
     def start(
         self, code: Coroutine[Any, Any, T], branch: Branch, context: contextvars.Context | None = None, name: Any = None
-    ) -> "asyncio.Task[T]":
+    ) -> Task[T]:
         context = contextvars.copy_context() if context is None else context.copy()
         context.run(current.set, branch)
-        task = _Task(code, branch, name=name, context=context)
+        task = Task(code, branch, name=name, context=context)
         branch.scope.tasks[task] = None
         task.add_done_callback(self._on_done, context=context)
         if branch.scope.is_over:
@@ -189,6 +170,7 @@ class EventLoop(Loop):
 
     def _on_done(self, task: Any) -> None:
         del task.scope.tasks[task]
+        task.note_end()
         self._unwinding.pop(task, None)
         # This is true until somebody has asked for the exception.
         if task._log_traceback and not task.scope.is_over:
@@ -254,7 +236,7 @@ class EventLoop(Loop):
         caller = sys._getframe(1)
         if caller.f_code is asyncio.wrap_future.__code__:
             self._execution.refuse(_NO_IO.format("wrap_future"))
-        if caller.f_code.co_name == "_wait" and caller.f_code.co_filename.startswith(_ASYNCIO):
+        if caller.f_code.co_name == "_wait" and caller.f_code.co_filename.startswith(ASYNCIO):
             self._check_order(caller.f_locals["fs"])
         branch = self._execution.branch
         branch.futures += 1
@@ -266,7 +248,7 @@ class EventLoop(Loop):
                 raise TypeError(f"A task needs a coroutine, a case or a call: {coro!r}")
             coro = _awaited(coro)
         self._execution.watched = None
-        parent, callers = self._execution.branch, _asyncio_callers(sys._getframe(1))
+        parent, callers = self._execution.branch, asyncio_callers(sys._getframe(1))
         if "as_completed" in callers:
             coro.close()
             self._execution.refuse(_NO_ORDER)
@@ -275,7 +257,9 @@ class EventLoop(Loop):
             return self.start(coro, parent, context, name)
         place = parent.here()
         branch = Branch(self._execution, parent.issue("branch", place, {}), parent.scope, place)
-        return self.start(coro, branch, context, name)
+        task = self.start(coro, branch, context, name)
+        task.is_started_by_code = True
+        return task
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
         """Libraries give a plain `def` to a thread. That works if it is a step, which runs in a thread anyway."""
@@ -325,15 +309,6 @@ def _milliseconds(seconds: float) -> int:
 
 async def _awaited(awaitable: Awaitable[T]) -> T:
     return await awaitable
-
-
-def _asyncio_callers(frame: FrameType | None) -> list[str]:
-    """The functions of asyncio between the code and this loop. Their helpers differ with the version of Python."""
-    names = []
-    while frame is not None and frame.f_code.co_filename.startswith(_ASYNCIO):
-        names.append(frame.f_code.co_name)
-        frame = frame.f_back
-    return names
 
 
 def _refusal(name: str) -> Callable[..., NoReturn]:

@@ -5,6 +5,7 @@ import contextvars
 import logging
 import weakref
 from abc import ABC, abstractmethod
+from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -155,12 +156,19 @@ class Scope:
         self.unawaited: dict[str, Unawaited] = {}
         self.unawaited_calls: dict[str, str] = {}
         self.failed_tasks: dict[asyncio.Task[Any], None] = {}
+        # By operation: settles the value of a task that no code has read. See receipts.py.
+        self.receipts: dict[str, Callable[[], None]] = {}
         if parent is not None:
             parent._children[self] = None
 
     def note_awaited(self, call: str) -> None:
         if self.unawaited_calls.pop(call, None) is None and self._parent is not None:
             self._parent.note_awaited(call)
+
+    def settle_receipts(self) -> None:
+        """To be called before the command with which the scope ends."""
+        for settle in list(self.receipts.values()):
+            settle()
 
     def end(self) -> None:
         self.is_over = True
@@ -270,6 +278,8 @@ class Execution:
         self.held: dict[asyncio.Task[Any], Held] = {}
         # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
         self.watched: object = None
+        # Each settles the value of a task that Python has collected. That can happen at any moment, in any thread.
+        self.dropped_receipts: deque[Callable[[], None]] = deque()
         # What guard.py has chosen for the current event.
         self.profile: Profile | None = None
         # What another thread has found. Only the thread of the code can pause the run.
@@ -320,6 +330,10 @@ class Execution:
         if text not in _warned and len(_warned) < WARNED_MAX:
             _warned.add(text)
             log.warning("Workflow %s: %s", self.info.workflow, text)
+
+    def settle_dropped_receipts(self) -> None:
+        while self.dropped_receipts:
+            self.dropped_receipts.popleft()()
 
     def drop(self, operation: Operation) -> None:
         if self.open.pop(operation.op, None) is not None:

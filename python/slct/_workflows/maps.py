@@ -58,6 +58,7 @@ async def _map(function: Callable[[Any], Any], items: list[Any], concurrency: in
         begin("slct.map")
         return await settled(own.scope, _Window(own, function, items, event["Value"]).run)
     finally:
+        own.scope.settle_receipts()
         own.scope.end()
         branch.send({"Do": "finish", "Op": op})
 

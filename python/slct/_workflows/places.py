@@ -26,6 +26,10 @@ def is_of_user(code: CodeType) -> bool:
     return _owner(code.co_filename) == "user"
 
 
+def is_own(code: CodeType) -> bool:
+    return code.co_filename.startswith(OWN_FOLDER)
+
+
 def of_code(code: CodeType) -> str:
     return f"{_name(code.co_filename)}:{code.co_firstlineno}"
 

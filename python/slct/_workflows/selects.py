@@ -14,6 +14,7 @@ from .._request import Namespace, milliseconds
 from .execution import Branch, Operation, branch_for
 from .failures import read_failure
 from .inputs import decode_repeatably
+from .receipts import note_receive
 from .waits import Pending, begin, named, wait
 from .wire import Wire
 
@@ -111,6 +112,8 @@ async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None
         return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False)
     if event.get("Closed"):
         return SelectedInWorkflow(tag, event.get("Value"), False)
+    if cases[tag].op in ("inbox", "recv"):
+        note_receive(branch, operation)
     return SelectedInWorkflow(tag, await _read(cases[tag], event, branch, operation), True, event.get("Headers") or {})
 
 

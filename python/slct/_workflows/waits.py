@@ -28,6 +28,8 @@ def begin(what: str) -> Branch:
     """The branch for a new wait. Raises a held cancellation, unless its `asyncio.timeout` has been left since."""
     branch = branch_for(what)
     branch.execution.watched = None
+    # A value that returns has to do so before the next receive begins.
+    branch.execution.settle_dropped_receipts()
     if branch.execution.held:
         task: Any = asyncio.current_task()
         held = branch.execution.held.pop(task, None)
