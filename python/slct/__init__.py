@@ -13,6 +13,8 @@ from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise,
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._embedded import Embedded, embed
 from ._errors import Failure, SlctError
+from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall
+from ._schedules import ScheduleInfo
 from ._streams import Published
 from ._task import Task
 from ._worker import Worker
@@ -49,6 +51,7 @@ __all__ = [
     "AsyncClient",
     "AsyncRun",
     "Attempt",
+    "AttemptCall",
     "Batch",
     "Case",
     "ChangedRuns",
@@ -57,6 +60,7 @@ __all__ = [
     "Checked",
     "Child",
     "Client",
+    "ClientCall",
     "Debounce",
     "Done",
     "Dropped",
@@ -64,7 +68,9 @@ __all__ = [
     "Failure",
     "Finding",
     "Info",
+    "Interceptor",
     "Limit",
+    "Message",
     "Need",
     "Place",
     "Problem",
@@ -77,8 +83,10 @@ __all__ = [
     "Retry",
     "RetryPlan",
     "Run",
+    "RunEnd",
     "RunInfo",
     "Schedule",
+    "ScheduleInfo",
     "Selected",
     "SlctError",
     "Status",
@@ -87,6 +95,7 @@ __all__ = [
     "Task",
     "Worker",
     "Workflow",
+    "WorkflowCall",
     "after",
     "ask",
     "at",
@@ -135,6 +144,6 @@ if not _typing.TYPE_CHECKING:
     def __getattr__(name: str) -> object:
         if name == "__all__":
             return _star_import.names_for(_sys._getframe(1), _PUBLIC)
-        if name != "openai":
+        if name not in ("openai", "otel"):
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return _importlib.import_module(".openai", __name__)
+        return _importlib.import_module(f".{name}", __name__)

@@ -1,12 +1,13 @@
 """Calls the function of an activity: a `def` in a thread, an `async def` in the event loop of the program."""
 
 import asyncio
+import contextvars
 import functools
 import inspect
 import logging
 import sys
 import typing
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
 from types import SimpleNamespace, UnionType
@@ -15,6 +16,7 @@ from typing import Any
 from ._decode import check_readable, decode
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error, trace_of
+from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack
 from ._request import given
 from ._task import Task
@@ -44,12 +46,14 @@ def failed(
 class Activity:
     """A function, and which of its parameters get the input and the task."""
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], hooks: Sequence[Hook] = ()) -> None:
         self._function = function
+        self._hooks = hooks
         self.is_async = is_async(function)
         self._signature = signature_of(function)
         self._input, self._task = self._assign_parameters()
-        self._hint: Any = Any
+        # The type of the input.
+        self.accepts: Any = Any
 
     def resolve_hints(self) -> None:
         """Evaluates the hints again, because they may name a class that was defined after the function."""
@@ -58,20 +62,26 @@ class Activity:
         if written is inspect.Parameter.empty:
             return
         try:
-            self._hint = resolve_hint(written, self._function, {})
+            self.accepts = resolve_hint(written, self._function, {})
         except NameError as error:
             raise TypeError(f"The input type of {self._function!r} must be known in its module: {error}") from None
         try:
             # A function with a default can be called without an input.
             if self._input is not None and not self._has_default(self._input):
-                check_readable(self._hint)
+                check_readable(self.accepts)
         except TypeError as error:
             raise TypeError(f"{self._function!r} can get no input: {error}") from None
 
     def call(self, input: Any, task: Task) -> Any:
+        if not self._hooks:
+            return self._call(input, task)
+        attempt = AttemptCall(task.id, task.activity, input, task.headers, task.attempt)
+        return call_within(self._hooks, attempt, functools.partial(self._call, input, task))
+
+    def _call(self, input: Any, task: Task) -> Any:
         values: dict[str, Any] = {} if self._task is None else {self._task: task}
         if self._input is not None and (input is not None or not self._has_default(self._input)):
-            values[self._input] = _or_failure(decode, input, self._hint, "input")
+            values[self._input] = _or_failure(decode, input, self.accepts, "input")
         bound = self._signature.bind_partial()
         bound.arguments.update(values)
         bound.apply_defaults()
@@ -221,14 +231,17 @@ async def _await(coroutine: Coroutine[Any, Any, Any]) -> Outcome | BaseException
 
 
 class Runner:
+    """Make it in the event loop of the program, whose context variables the coroutines of activities then see."""
+
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
+        self._context = contextvars.copy_context()
         self._threads = Threads("slct-activity")
 
     def start(self, activity: Activity, input: Any, task: Task) -> Execution:
         execution = Execution(activity, input, task, self._loop)
         if activity.is_async:
-            self._loop.call_soon_threadsafe(execution.run)
+            self._loop.call_soon_threadsafe(execution.run, context=self._context.copy())
         else:
             self._threads.start(execution.run)
         return execution

@@ -10,7 +10,7 @@ from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
-from ._runs import Started
+from ._runs import Caller, Started
 
 log = logging.getLogger("slct")
 
@@ -19,7 +19,7 @@ CHANGED_MAX = 100
 
 
 def retry(
-    namespace: Namespace,
+    caller: Caller,
     id: str,
     *,
     from_: str | None = None,
@@ -37,7 +37,8 @@ def retry(
     that a refusal has named.
     """
     body = given(From=from_, Reason=reason, DryRun=dry_run) | _flags(Now=now, DropSignals=drop_signals, Force=force)
-    return (yield from _repair(namespace, id, "retry", body, request_id))
+    with caller.intercept("retry", id, from_):
+        return (yield from _repair(caller, id, "retry", body, request_id))
 
 
 def resume(

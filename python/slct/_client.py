@@ -5,17 +5,18 @@ import functools
 import inspect
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, overload
 
-from . import _background, _changes, _channels, _runs, _takes
+from . import _background, _changes, _channels, _runs, _schedules, _takes
 from ._answers import RetryPlan
 from ._errors import SlctError
+from ._interceptors import Hooks, Interceptor
 from ._receives import Receive, Receives
-from ._request import Answer, Call, Duration, Namespace, Request, drive, resume, seconds
-from ._runs import ASK_SECONDS, Started, Until
+from ._request import Answer, Call, Duration, Request, drive, resume, seconds
+from ._runs import ASK_SECONDS, Caller, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
 from ._transport import Transport
@@ -55,8 +56,8 @@ T = TypeVar("T")
 In = TypeVar("In")
 F = TypeVar("F", bound=Callable[..., Any])
 
-OfClient = Callable[Concatenate[Namespace, P], Call[T]]
-OfRun = Callable[Concatenate[Namespace, str, P], Call[T]]
+OfClient = Callable[Concatenate[Caller, P], Call[T]]
+OfRun = Callable[Concatenate[Caller, str, P], Call[T]]
 
 
 class BaseClient:
@@ -68,6 +69,7 @@ class BaseClient:
         token: str | None = None,
         verify: Verify = None,
         retry_for: Duration = 30,
+        interceptors: Sequence[Interceptor] = (),
     ) -> None:
         """The constructor makes no request.
 
@@ -80,11 +82,12 @@ class BaseClient:
             verify: The file of a private certificate authority, or an SSLContext. By default the client trusts the
                 public authorities or SSL_CERT_FILE, and NODE_EXTRA_CA_CERTS.
             retry_for: How long a request is tried while no node serves it. A call that waits has up to 40 s more.
+            interceptors: Their hook `client` wraps the calls of this client. A worker has a list of its own.
         """
         if seconds(retry_for) == 0:
             raise SlctError("bad_request", "retry_for must be more than 0: it includes the first attempt")
         settings = read_settings(endpoints, namespace, token, verify, os.environ)
-        self._namespace = Namespace(settings.namespace and f"{settings.namespace}:")
+        self._namespace = Caller(settings.namespace and f"{settings.namespace}:", Hooks(interceptors).client)
         self._verify = verify
         self._transport = Transport(settings, seconds(retry_for))
         self._receives_by_pid: dict[int, Receives] = {}
@@ -204,6 +207,13 @@ class Client(BaseClient):
     reject = _blocking(_channels.reject)
     put_limit = _blocking(_takes.put_limit)
     free = _blocking(_takes.free)
+    set_schedule = _blocking(_schedules.set_schedule)
+    get_schedule = _blocking(_schedules.get_schedule)
+    list_schedules = _blocking(_schedules.list_schedules)
+    pause_schedule = _blocking(_schedules.pause_schedule)
+    resume_schedule = _blocking(_schedules.resume_schedule)
+    trigger_schedule = _blocking(_schedules.trigger_schedule)
+    remove_schedule = _blocking(_schedules.remove_schedule)
 
     @overload
     def get_value(self, shown: object, returns: type[T]) -> T: ...
@@ -234,16 +244,18 @@ class Client(BaseClient):
     def _drive(self, call: Call[T]) -> T:
         refuse_in_workflow("a client")
         answer: Answer | SlctError | None = None
-        while True:
-            try:
-                request = resume(call, answer)
-            except StopIteration as end:
-                return end.value  # type: ignore[no-any-return]
-            try:
-                with self._sending(request) as sending:
-                    answer = _background.run(sending)
-            except SlctError as error:
-                answer = error
+        # After an interruption, the hooks of the call must end here, and not in the garbage collector.
+        with closing(call):
+            while True:
+                try:
+                    request = resume(call, answer)
+                except StopIteration as end:
+                    return end.value  # type: ignore[no-any-return]
+                try:
+                    with self._sending(request) as sending:
+                        answer = _background.run(sending)
+                except SlctError as error:
+                    answer = error
 
 
 @dataclass(frozen=True)
@@ -440,6 +452,13 @@ class AsyncClient(BaseClient):
     reject = _async(_channels.reject)
     put_limit = _async(_takes.put_limit)
     free = _async(_takes.free)
+    set_schedule = _async(_schedules.set_schedule)
+    get_schedule = _async(_schedules.get_schedule)
+    list_schedules = _async(_schedules.list_schedules)
+    pause_schedule = _async(_schedules.pause_schedule)
+    resume_schedule = _async(_schedules.resume_schedule)
+    trigger_schedule = _async(_schedules.trigger_schedule)
+    remove_schedule = _async(_schedules.remove_schedule)
 
     @overload
     async def get_value(self, shown: object, returns: type[T]) -> T: ...
@@ -465,7 +484,8 @@ class AsyncClient(BaseClient):
 
     async def _drive(self, call: Call[T]) -> T:
         refuse_in_workflow("a client")
-        return await drive(call, self._send)
+        with closing(call):
+            return await drive(call, self._send)
 
     async def _send(self, request: Request) -> Answer:
         with self._sending(request) as sending:

@@ -78,6 +78,10 @@ class Lease:
         self._transfer: asyncio.Task[Any] | None = None
         # The result, if it is large.
         self._large: Large | None = None
+        # What the service has stored: the action of the outcome, and the status that the task has since then.
+        self.stored: tuple[str, str] | None = None
+        # How long the attempt took, in seconds.
+        self.duration = 0.0
 
     def start(self, runner: Runner, activity: Activity) -> "asyncio.Future[Outcome]":
         """The future is done when the function has returned, which may be long after `hold`."""
@@ -87,10 +91,11 @@ class Lease:
 
     async def hold(self) -> bool:
         """Returns whether the service has stored an outcome."""
-        renewing = asyncio.create_task(self._renew())
+        renewing, began = asyncio.create_task(self._renew()), time.monotonic()
         try:
             outcome = await self._outcome(renewing)
         finally:
+            self.duration = time.monotonic() - began
             renewing.cancel()
             if not self._ended.done():
                 self._cancel()
@@ -264,7 +269,8 @@ class Lease:
 
     async def _send(self, outcome: Outcome) -> None:
         retry_for = max(REPORT_MIN, self._lease_end - time.monotonic())
-        await self._transport.send(self._requests.about(self._wire, outcome.action, outcome.body, retry_for))
+        answer = await self._transport.send(self._requests.about(self._wire, outcome.action, outcome.body, retry_for))
+        self.stored = outcome.action, answer.body["Status"]
 
 
 def _in_place_of(refused: Outcome, refusal: SlctError) -> Outcome:

@@ -33,6 +33,9 @@ class Requests:
         headers = {**request.headers, "slct-values": "true", "slct-begun": "true"}
         return replace(request, headers=headers, wait=POLL_WAIT if waits else 0, waits_again=False)
 
+    def declare(self, queue: str, definition: dict[str, Any]) -> Request:
+        return self._request(Request("PUT", self.namespace.path("definition", queue), body=definition))
+
     def leases(self, queue: str, cursor: str | None) -> Request:
         query = given(prefix=self.namespace.whole(f"{queue}/"), limit=1000, cursor=cursor)
         return self._request(Request("GET", "/leases", query))

@@ -1,7 +1,8 @@
 """The calls about runs, without their I/O. They are the methods of both clients."""
 
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, TypeAlias
@@ -10,6 +11,7 @@ from ._answers import Record, RunInfo, StatusFilter, read
 from ._decode import decode, decode_whole
 from ._encode import encode
 from ._errors import Failure, SlctError
+from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
 from ._workflows.definitions import Workflow
@@ -26,6 +28,29 @@ _ENDED = frozenset({"completed", "failed", "cancelled", "terminated"})
 
 
 @dataclass(frozen=True)
+class Caller(Namespace):
+    """The namespace of a client, with the hooks `client` of its interceptors."""
+
+    hooks: Sequence[Hook] = ()
+
+    @contextmanager
+    def intercept(
+        self,
+        kind: Literal["start", "tell", "cancel", "retry"],
+        id: str,
+        input: object,
+        headers: Mapping[str, str] | None = None,
+    ) -> Iterator[Mapping[str, str] | None]:
+        """Runs the body of the `with` inside of the hooks, and gives it the headers that they have changed."""
+        if not self.hooks:
+            yield headers
+            return
+        call = ClientCall(kind, id, input, dict(headers or {}))
+        with around(self.hooks, call):
+            yield call.headers or None
+
+
+@dataclass(frozen=True)
 class Started:
     id: str
     created: bool
@@ -34,7 +59,7 @@ class Started:
 
 
 def start(
-    namespace: Namespace,
+    caller: Caller,
     workflow: str | Workflow[Any, Any],
     input: object = None,
     *,
@@ -64,15 +89,16 @@ def start(
     """
     workflow, version, returns = _target(workflow, version)
     run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
-    path, sending = namespace.path("run", run_id), Sending(namespace)
-    body = _start_options(version, start_at, timeout, labels, priority, headers) | given(Activity=activity)
-    body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"))
-    answer = yield from sending.send(Request("PUT", path, body=body))
+    path, sending = caller.path("run", run_id), Sending(caller)
+    with caller.intercept("start", run_id, input, headers) as sent:
+        body = _start_options(version, start_at, timeout, labels, priority, sent) | given(Activity=activity)
+        body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"))
+        answer = yield from sending.send(Request("PUT", path, body=body))
     return Started(run_id, answer.status == 201 or id is None, returns)
 
 
 def start_and_tell(
-    namespace: Namespace,
+    caller: Caller,
     workflow: str | Workflow[Any, Any],
     input: object = None,
     *,
@@ -97,17 +123,21 @@ def start_and_tell(
     if id is None:
         raise TypeError("start_and_tell needs the key of the run as id")
     run_id = f"{workflow}/{id}"
-    path, sending = namespace.path("run", run_id, "tell"), Sending(namespace)
-    first = _start_options(version, start_at, timeout, labels, priority, headers)
-    packed = pack(input, "input", f"The input of {run_id}")
-    body = (yield from _tell_body(sending, inbox, data, headers)) | given(Start=first, IfEnded=if_ended)
-    first["Input"] = yield from sending.write(packed)
-    answer = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
+    path, sending = caller.path("run", run_id, "tell"), Sending(caller)
+    with (
+        caller.intercept("start", run_id, input, headers) as of_start,
+        caller.intercept("tell", run_id, data, headers) as of_signal,
+    ):
+        first = _start_options(version, start_at, timeout, labels, priority, of_start)
+        packed = pack(input, "input", f"The input of {run_id}")
+        body = (yield from _tell_body(sending, inbox, data, of_signal)) | given(Start=first, IfEnded=if_ended)
+        first["Input"] = yield from sending.write(packed)
+        answer = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
     return Started(run_id, answer.body["Created"], returns)
 
 
 def add_event(
-    namespace: Namespace,
+    caller: Caller,
     name: str,
     key: str,
     event: object,
@@ -117,7 +147,7 @@ def add_event(
 ) -> Call[None]:
     """Stores an event for the window of `key` in the debounce or batch `name`. It waits for no worker."""
     yield from start_and_tell(
-        namespace, name, id=key, inbox="event", data=event, if_ended="restart", headers=headers, request_id=request_id
+        caller, name, id=key, inbox="event", data=event, if_ended="restart", headers=headers, request_id=request_id
     )
 
 
@@ -193,7 +223,7 @@ def _output(run: RunInfo) -> Any:
 
 
 def tell(
-    namespace: Namespace,
+    caller: Caller,
     id: str,
     inbox: str,
     data: object = None,
@@ -205,13 +235,14 @@ def tell(
 
     Calls with the same `request_id` store one signal. Raises `ended` if the run has ended.
     """
-    path, sending = namespace.path("run", id, "tell"), Sending(namespace)
-    body = yield from _tell_body(sending, inbox, data, headers)
-    yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
+    path, sending = caller.path("run", id, "tell"), Sending(caller)
+    with caller.intercept("tell", id, data, headers) as sent:
+        body = yield from _tell_body(sending, inbox, data, sent)
+        yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
 
 
 def ask(
-    namespace: Namespace,
+    caller: Caller,
     id: str,
     name: str,
     data: object,
@@ -223,19 +254,20 @@ def ask(
 ) -> Call[Any]:
     if isinstance(returns, int | float):
         raise TypeError(f"ask takes the type of the answer after the value. For a time limit, write timeout={returns}")
-    path, sending = namespace.path("run", id, "ask"), Sending(namespace)
-    body = {"Name": name, **given(Headers=encode(headers, "headers"))}
-    body["Data"] = yield from sending.write(pack(data, "data", f"The request {name}"))
-    try:
-        # An attempt that has no time left must say so, because this route waits by default.
-        answer = yield from sending.send(
-            Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
-        )
-    except SlctError as error:
-        if error.code == "refused":
-            raise Failure(error.message, error.details.get("reason") or error.code) from None
-        raise
-    return (yield from read_value(answer.body["Data"], returns, "answer"))
+    path, sending = caller.path("run", id, "ask"), Sending(caller)
+    with caller.intercept("tell", id, data, headers) as sent:
+        body = {"Name": name, **given(Headers=encode(sent, "headers"))}
+        body["Data"] = yield from sending.write(pack(data, "data", f"The request {name}"))
+        try:
+            # An attempt that has no time left must say so, because this route waits by default.
+            answer = yield from sending.send(
+                Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
+            )
+        except SlctError as error:
+            if error.code == "refused":
+                raise Failure(error.message, error.details.get("reason") or error.code) from None
+            raise
+        return (yield from read_value(answer.body["Data"], returns, "answer"))
 
 
 def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout: Duration | None) -> Call[Any]:
@@ -258,13 +290,14 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
 
 def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] = "full") -> Call[list[Record]]:
     """Reads everything that the run has done, oldest first. With `values="none"` the records have no values."""
-    wires = yield from _pages(namespace.path("run", id, "timeline"), {"values": values}, "Records", None)
+    wires = yield from pages(namespace.path("run", id, "timeline"), {"values": values}, "Records", None)
     return [read(Record, wire, namespace) for wire in wires]
 
 
-def cancel(namespace: Namespace, id: str, reason: object = None) -> Call[None]:
+def cancel(caller: Caller, id: str, reason: object = None) -> Call[None]:
     """Asks the workflow to stop, so that its compensations run. Raises `ended` if the run has ended otherwise."""
-    yield Request("POST", namespace.path("run", id, "cancel"), body=given(Reason=encode(reason, "reason")))
+    with caller.intercept("cancel", id, reason):
+        yield Request("POST", caller.path("run", id, "cancel"), body=given(Reason=encode(reason, "reason")))
 
 
 def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[None]:
@@ -304,11 +337,11 @@ def list_runs(
         order=order,
         limit=PAGE_MAX if limit is None else min(limit, PAGE_MAX),
     )
-    wires = yield from _pages("/run", query, "Runs", limit)
+    wires = yield from pages("/run", query, "Runs", limit)
     return [read(RunInfo, wire, namespace) for wire in wires]
 
 
-def _pages(path: str, query: Mapping[str, Any], member: str, limit: int | None) -> Call[list[Any]]:
+def pages(path: str, query: Mapping[str, Any], member: str, limit: int | None) -> Call[list[Any]]:
     items: list[Any] = []
     cursor = None
     while limit is None or len(items) < limit:

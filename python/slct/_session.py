@@ -8,13 +8,14 @@ import asyncio
 import logging
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
 from ._activity import Activity, Runner
 from ._errors import SlctError
 from ._lease import CLEANUP_MAX, Lease
+from ._metrics import Metrics
 from ._queues import POLL_TASKS_MAX, Requests, write_serves
 from ._transfers import Transfers
 from ._transport import Transport
@@ -32,6 +33,8 @@ STALL_SHARE = 0.7
 STALL_CHECK_EVERY = 0.25
 
 _MISCONFIGURED = (400, 401, 403, 404)
+# The `result` in the metrics, by the status of a task that has ended or is paused.
+_RESULTS = {"completed": "done", "failed": "failed", "cancelled": "cancelled", "paused": "paused"}
 
 
 class Session:
@@ -43,7 +46,13 @@ class Session:
         transfers: Transfers,
         runner: Runner,
         concurrency: int,
+        definitions: Mapping[str, Sequence[dict[str, Any]]],
+        metrics: Metrics | None,
     ) -> None:
+        """`definitions` has those of the activities with limits, by queue."""
+        self._definitions = definitions
+        self._metrics = metrics
+        self._slots = concurrency
         self._queues = queues
         self._requests = requests
         self._transport = transport
@@ -66,6 +75,8 @@ class Session:
             self._hurrying.set()
 
     async def run(self, *, grace: float, silence_max: float) -> None:
+        if self._metrics is not None:
+            self._metrics.slots.inc(self._slots)
         watching = asyncio.create_task(self._warn_of_stalls(silence_max))
         polls = [asyncio.create_task(self._serve(queue)) for queue in self._queues]
         await _first(self._stopping.wait(), asyncio.wait(polls, return_when=asyncio.FIRST_COMPLETED))
@@ -73,6 +84,8 @@ class Session:
         log.info("Worker %s stops. Its %d tasks have %g s to end", self._requests.worker, len(self._held), grace)
         await asyncio.gather(self._end_polls(polls), self._drain(grace))
         watching.cancel()
+        if self._metrics is not None:
+            self._metrics.slots.dec(self._slots)
         for poll in polls:
             if poll.done() and not poll.cancelled():
                 poll.result()
@@ -94,12 +107,19 @@ class Session:
     async def _serve(self, queue: str) -> None:
         serves = write_serves(self._queues[queue])
         is_empty = has_worked = has_failed = is_in_doubt = False
+        undeclared = list(self._definitions.get(queue, ()))
         while not self._stopping.is_set():
             try:
+                # A task that is polled before its limits are stored would pass them.
+                while undeclared:
+                    await self._transport.send(self._requests.declare(queue, undeclared[0]))
+                    del undeclared[0]
                 if is_in_doubt:
                     await self._release_unknown(queue)
                 is_empty, is_in_doubt = await self._poll(queue, serves, waits=is_empty)
             except SlctError as error:
+                if self._metrics is not None:
+                    self._metrics.polled("failed")
                 is_refused = error.status in _MISCONFIGURED and error.code != "bad_answer"
                 if (is_refused or error.code == "node_too_old") and not has_worked:
                     raise
@@ -128,6 +148,8 @@ class Session:
         finally:
             self._give_back(reserved)
         self._warn(queue, answer.warning)
+        if self._metrics is not None:
+            self._metrics.polled("work" if answer.body else "none")
         surplus = [task for task in answer.body if not self._begin(queue, task)]
         await asyncio.gather(*map(self._release, surplus))
         return len(answer.body) < most, answer.is_repeated
@@ -138,15 +160,21 @@ class Session:
         self._free -= 1
         lease = Lease(task, self._requests, self._transport, self._transfers)
         ended = lease.start(self._runner, self._queues[queue][task["Activity"]])
-        self._held[task["Lock"]] = lease, asyncio.create_task(self._hold(task["Lock"], lease, ended))
+        self._held[task["Lock"]] = lease, asyncio.create_task(self._hold(queue, task, lease, ended))
         return True
 
-    async def _hold(self, lock: str, lease: Lease, ended: "asyncio.Future[Any]") -> None:
+    async def _hold(self, queue: str, task: dict[str, Any], lease: Lease, ended: "asyncio.Future[Any]") -> None:
+        lock = task["Lock"]
+        if (metrics := self._metrics) is not None:
+            metrics.running.inc()
+            ended.add_done_callback(lambda _: metrics.running.dec())
         try:
             if not await lease.hold():
                 self._abandoned.append(lock)
         finally:
             del self._held[lock]
+            if metrics is not None:
+                _count(metrics, queue, task["Activity"], lease)
             # A function that ignores its cancellation keeps its slot.
             ended.add_done_callback(lambda _: self._give_back(1))
 
@@ -195,6 +223,21 @@ class Session:
     async def _all_reported(self) -> None:
         if self._held:
             await asyncio.wait([holding for _, holding in self._held.values()])
+
+
+def _count(metrics: Metrics, queue: str, activity: str, lease: Lease) -> None:
+    """Counts an attempt, and its task if that has ended or is given up. A task that waits for its retry is neither."""
+    if lease.stored is None:
+        metrics.left(queue, "lost")
+        return
+    action, status = lease.stored
+    if action == "release":
+        metrics.left(queue, "returned")
+    elif (result := _RESULTS.get(status)) is None:
+        metrics.attempted(queue, activity, "retried", lease.duration)
+    else:
+        metrics.attempted(queue, activity, "failed" if result == "paused" else result, lease.duration)
+        metrics.left(queue, result)
 
 
 async def _first(*awaitables: Any, timeout: float | None = None) -> None:

@@ -1,5 +1,8 @@
 """`Worker`: the workflows and activities of a program, and how it starts and stops serving them."""
 
+# Without the package `prometheus_client`, its classes are `Any`.
+# mypy: disable-error-code="import-not-found"
+
 import asyncio
 import functools
 import logging
@@ -11,14 +14,17 @@ import socket
 import threading
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
-from typing import Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from . import _background, _gevent
 from ._activity import Activity, Runner
+from ._activity_limits import ActivityLimits
 from ._client import AsyncClient, Client
 from ._encode import encode
 from ._errors import SlctError
 from ._forks import handling
+from ._interceptors import Hooks, Interceptor, around
+from ._metrics import metrics_in
 from ._pulse import SILENCE_MAX, send_pulses
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, given, milliseconds, seconds
@@ -26,9 +32,12 @@ from ._session import Session
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
 from ._transfers import Transfers
-from ._workflows.definitions import Batch, Debounce, Definitions, Schedule, Workflow
+from ._workflows.definitions import Batch, Debounce, Definitions, Limits, Schedule, Workflow
 from ._workflows.service import Service, Setup
 from ._workflows.step_runner import read_fakes
+
+if TYPE_CHECKING:
+    from prometheus_client import CollectorRegistry
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -59,6 +68,9 @@ class Worker:
         lease: Duration | None = None,
         name: str | None = None,
         guard: Literal["warn", "pause", "off"] = "warn",
+        scheduler: bool = False,
+        interceptors: Sequence[Interceptor] = (),
+        metrics: "CollectorRegistry | None" = None,
     ) -> None:
         """The constructor makes no request.
 
@@ -78,6 +90,9 @@ class Worker:
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
             guard: What happens if workflow code reads the machine's clock or draws random numbers. "warn" logs the
                 line once. "pause" pauses the run, and makes workflow code several times slower.
+            scheduler: Runs the schedules that clients set, even if `schedules` is empty.
+            interceptors: Hooks around workflows, steps and activities, and for the ends of runs.
+            metrics: Gets the metrics of the worker, such as `prometheus_client.REGISTRY`.
         """
         if not isinstance(concurrency, int) or concurrency < 1:
             raise SlctError("bad_request", f"concurrency must be a whole number from 1: {concurrency!r}")
@@ -93,24 +108,37 @@ class Worker:
         self._lease = None if lease is None else seconds(lease)
         self._name = name
         self._queues: dict[str, dict[str, Activity]] = {}
+        self._limits: dict[tuple[str, str], ActivityLimits] = {}
+        self._hooks = Hooks(interceptors)
+        self._metrics = None if metrics is None else metrics_in(metrics)
         self._setup: Setup | None = None
-        if workflows or schedules or batches:
+        if workflows or schedules or batches or scheduler:
             settings = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
             namespace = settings.namespace or None
             options = given(Namespace=namespace, Concurrency=runs, Cached=cached, Lease=milliseconds(lease))
+            options |= given(Scheduler=scheduler or None)
             definitions = Definitions(workflows, schedules, batches)
-            self._setup = Setup(definitions, settings, options, read_fakes(steps or {}), guard)
+            fakes = read_fakes(steps or {})
+            self._setup = Setup(definitions, settings, options, fakes, guard, self._hooks, self._metrics)
         # What serves the activities and the workflows. It is None until the worker runs.
         self._parts: list[Session | Service] | None = None
         self._is_stopped = False
 
-    def activity(self, queue: str, name: str | None = None) -> Callable[[F], F]:
+    def activity(
+        self, queue: str, name: str | None = None, *, concurrency: Limits = None, rate: Limits = None
+    ) -> Callable[[F], F]:
         """Registers a `def` or an `async def`, by default under its own name.
 
         It may take the input, which is converted by its type hint, and a `Task`. If it raises `Failure`, the task
         fails. After any other exception the caller's retry policy applies.
+
+        Args:
+            concurrency: How many tasks may have started and not ended, over all workers.
+            rate: How many tasks may start in a period, such as `"100/15m"`. With either option, the worker replaces
+                all stored limits of the activity when it starts. So `concurrency=[]` lifts them.
         """
         check_type(queue, "queue")
+        limits = None if concurrency is None and rate is None else ActivityLimits(concurrency, rate)
 
         def register(function: F) -> F:
             key = encode(function.__name__ if name is None else name, "the name of an activity")
@@ -120,7 +148,9 @@ class Worker:
             if not key or key in known:
                 raise SlctError("bad_request", f"Each activity of queue {queue} needs a name of its own: {key!r}")
             write_serves([*known, key])
-            self._queues[queue] = {**known, key: Activity(function)}
+            self._queues[queue] = {**known, key: Activity(function, self._hooks.activity)}
+            if limits is not None:
+                self._limits[queue, key] = limits
             return function
 
         return register
@@ -157,6 +187,9 @@ class Worker:
         for activities in self._queues.values():
             for activity in activities.values():
                 activity.resolve_hints()
+        definitions: dict[str, list[dict[str, Any]]] = {}
+        for (queue, key), limits in self._limits.items():
+            definitions.setdefault(queue, []).append(limits.declare(key, self._queues[queue][key].accepts))
         transport, runner = self._client._transport, Runner(asyncio.get_running_loop())
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
@@ -166,13 +199,17 @@ class Worker:
             [] if self._setup is None else [Service(self._setup, name, self._grace, transfers)]
         )
         if self._queues:
-            parts.append(Session(self._queues, requests, transport, transfers, runner, self._concurrency))
+            parts.append(
+                Session(
+                    self._queues, requests, transport, transfers, runner, self._concurrency, definitions, self._metrics
+                )
+            )
         self._parts = parts
         if self._is_stopped:
             return
         ended = threading.Event()
         if self._lease is None:
-            threading.Thread(target=send_pulses, args=(transport, name, ended), name="slct-pulse", daemon=True).start()
+            threading.Thread(target=self._send_pulses, args=(name, ended), name="slct-pulse", daemon=True).start()
         try:
             with handling(stop_on, self._on_signal):
                 workflows = [one for one, _ in self._setup.definitions.workflows] if self._setup else []
@@ -213,6 +250,10 @@ class Worker:
         for part in self._parts or ():
             _background.loop().call_soon_threadsafe(functools.partial(part.stop, at_once=at_once))
 
+    def _send_pulses(self, name: str, ended: threading.Event) -> None:
+        with around(self._hooks.request):
+            send_pulses(self._client._transport, name, ended)
+
     async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
         """If the service refuses one part, the other one stops too."""
 
@@ -227,7 +268,9 @@ class Worker:
                     if other is not part:
                         other.stop(at_once=False)
 
-        for outcome in await asyncio.gather(*map(run, parts), return_exceptions=True):
+        with around(self._hooks.request):
+            outcomes = await asyncio.gather(*map(run, parts), return_exceptions=True)
+        for outcome in outcomes:
             if outcome is not None:
                 raise outcome
 

@@ -80,7 +80,7 @@ def test_attempts(outcomes, wait, expected):
         (_runs.result(Namespace(""), "a/1", str, 1), 6),
         (_runs.result(Namespace(""), "a/1", str, None), 70),
         (_runs.variables(Namespace(""), "a/1", dict, "plan", 1), 6),
-        (_runs.ask(Namespace(""), "a/1", "plan", 1, str, timeout=1, headers=None, request_id=None), 31),
+        (_runs.ask(_runs.Caller(""), "a/1", "plan", 1, str, timeout=1, headers=None, request_id=None), 31),
     ],
 )
 def test_only_a_read_gives_up_soon_after_its_timeout(calling, seconds):

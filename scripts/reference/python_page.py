@@ -38,15 +38,16 @@ SECTIONS = {
     ],
     "Waiting": ["selects", "_cases"],
     "Children, loops and maps": ["calls", "loops", "maps"],
-    "Clients": ["_client", "_answers", "_streams", "_embedded"],
+    "Clients": ["_client", "_answers", "_schedules", "_streams", "_embedded"],
     "Errors": ["_errors"],
     "Workers": ["_worker", "_task", "check"],
+    "Interceptors": ["_interceptors", "otel"],
     "Testing": ["cluster", "workers", "exploration", "server"],
     "Agents": ["openai"],
 }
 """The modules whose public names each section has, in this order."""
 
-ENTRIES = {"__init__": "slct", "testing": "slct.testing", "openai": "slct.openai"}
+ENTRIES = {"__init__": "slct", "testing": "slct.testing", "openai": "slct.openai", "otel": "slct.otel"}
 """The modules with an `__all__`, and the names under which programs import them."""
 
 ALIASES = {

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from .._client import AsyncClient, Client
 from .._errors import SlctError
+from .._interceptors import Interceptor
 from .._request import Duration, given, milliseconds
 from .._workflows.definitions import Batch, Debounce, Schedule, Workflow
 from .clients import AsyncTestClient, Bugs, TestClient
@@ -71,6 +72,8 @@ class Cluster:
         runs: int | None = None,
         concurrency: int = 8,
         guard: bool = True,
+        scheduler: bool = False,
+        interceptors: Sequence[Interceptor] = (),
     ) -> TestWorker:
         """Starts a worker in a thread, and returns when it serves. It ends with the cluster.
 
@@ -80,7 +83,8 @@ class Cluster:
             cached: With 0, every wake-up of a run is a replay.
             guard: Pauses a run whose code reads the machine's clock or draws random numbers.
         """
-        options = {"workflows": workflows, "steps": steps, "schedules": schedules, "batches": batches}
+        options: dict[str, Any] = {"workflows": workflows, "steps": steps, "schedules": schedules, "batches": batches}
+        options |= {"scheduler": scheduler, "interceptors": interceptors}
         limits = {"cached": cached, "runs": runs, "concurrency": concurrency}
         self._workers.append(TestWorker(self.url, self._control, activities or {}, guard, {**options, **limits}))
         return self._workers[-1]

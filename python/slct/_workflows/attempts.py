@@ -16,6 +16,7 @@ from .._errors import SlctError
 from .._forms import to_json
 from .._large import Large, size_text, without_store
 from .._transfers import Transfers, is_lasting
+from .execution import Info
 from .executions import ENVELOPE_BYTES
 from .mailbox import Mailbox
 from .session import Session
@@ -42,9 +43,11 @@ _STREAM_LOST = {
 
 
 class Attempt:
-    def __init__(self, message: Wire, run_id: str, session: Session, io: Mailbox) -> None:
+    def __init__(self, message: Wire, info: Info, session: Session, io: Mailbox) -> None:
         self.id: str = message["ID"]
-        self.step = StepContext(run_id, message["Key"], message["Attempt"], message.get("LastDetails"), self)
+        self.step = StepContext(
+            info.id, message["Key"], message["Attempt"], message.get("LastDetails"), self, info.headers
+        )
         self.outcome: Wire | None = None
         self.timers: list[asyncio.TimerHandle] = []
         self._io = io
@@ -185,7 +188,7 @@ class Attempts:
     def ids(self) -> list[str]:
         return list(self._unclaimed)
 
-    def begin(self, message: Wire, session: Session, find: Callable[[int, str], tuple[str, StepCall] | None]) -> None:
+    def begin(self, message: Wire, session: Session, find: Callable[[int, str], tuple[Info, StepCall] | None]) -> None:
         n = message["N"]
         if (attempt := self._unclaimed.pop(message["ID"], None)) is not None:
             self._asked[n] = attempt

@@ -21,14 +21,15 @@ Out = TypeVar("Out")
 
 @dataclass(frozen=True)
 class Limit:
-    """A concurrency or rate limit of a workflow.
+    """A concurrency or rate limit of a workflow or an activity.
 
     Args:
         limit: A number of runs, or a rate such as `"100/15m"`.
         key: A field of the input. Each of its values has a limit of its own.
         weight: A field of the input that says how much of the limit a run takes.
-        name: Workflows whose limits have the same name share that limit.
+        name: Workflows and activities whose limits have the same name share that limit.
         full: What a new run does at a full limit. By default it waits. See docs/sdk/limits.md.
+        attempts: For the rate of an activity: every attempt waits for the rate, and not only the first one.
     """
 
     limit: int | str
@@ -37,6 +38,7 @@ class Limit:
     weight: str | None = None
     name: str | None = None
     full: Literal["wait", "drop", "replace"] | None = None
+    attempts: bool = False
 
 
 Limits: TypeAlias = int | str | Limit | Sequence[int | str | Limit] | None
@@ -164,13 +166,20 @@ def workflow(
 def _write_limits(limits: Limits) -> list[Wire] | None:
     if limits is None:
         return None
-    return [_write_limit(one) for one in ([limits] if isinstance(limits, int | str | Limit) else limits)]
+    return [_write_limit(one) for one in listed_limits(limits)]
 
 
-def _write_limit(limit: int | str | Limit) -> Wire:
-    one = limit if isinstance(limit, Limit) else Limit(limit)
-    if not isinstance(one.key, str | None) or not isinstance(one.weight, str | None):
+def listed_limits(limits: Limits) -> list[Limit]:
+    written = [limits] if isinstance(limits, int | str | Limit) else limits or []
+    listed = [one if isinstance(one, Limit) else Limit(one) for one in written]
+    if not all(isinstance(one.key, str | None) and isinstance(one.weight, str | None) for one in listed):
         raise TypeError('The key and the weight of a limit name a field of the input, as in Limit(2, key="tenant")')
+    return listed
+
+
+def _write_limit(one: Limit) -> Wire:
+    if one.attempts:
+        raise TypeError("Only the attempts of an activity can count for a rate")
     return given(Limit=one.limit, Key=one.key, Weight=one.weight, Name=one.name, Full=one.full)
 
 

@@ -256,6 +256,8 @@ class Execution:
         self.has_thread = has_thread
         # A case is awaitable, but a client uses cases too, so their module knows nothing of selects in workflows.
         self.wait_for_case = wait_for_case
+        # It gets the name and the event of each signal and request that the code takes.
+        self.on_message: Callable[[Execution, str, Wire], object] | None = None
         self.seed = start.get("Seed")
         self.scheduled_at: int | None = start.get("ScheduledAt")
         # That of the current event. A reset, a fork and a retry from a step begin a new one.

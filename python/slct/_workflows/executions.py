@@ -7,8 +7,10 @@ from .._errors import SlctError
 from .._forms import is_reference, to_json
 from .._large import Large, size_text, without_store
 from .definitions import Definitions
+from .execution import Info
 from .failures import write_bug
 from .guard import Guard, GuardMode
+from .interception import Interception
 from .standard_library import extend_standard_library
 from .step_definitions import StepCall
 from .turns import Turns
@@ -85,9 +87,16 @@ def _write(commands: list[Wire], bytes_max: int) -> bytes | Wire:
 class Executions:
     """One thread calls it, and no task may be running there. Only `step` is for any thread."""
 
-    def __init__(self, definitions: Definitions, bytes_max: int, guard: GuardMode = "warn") -> None:
+    def __init__(
+        self,
+        definitions: Definitions,
+        bytes_max: int,
+        guard: GuardMode = "warn",
+        interception: Interception | None = None,
+    ) -> None:
         extend_standard_library()
         self._guard = Guard(guard)
+        self._interception = interception
         self._workflows = definitions.workflows
         self._bytes_max = bytes_max - ENVELOPE_BYTES
         self._all: dict[int, Turns] = {}
@@ -107,11 +116,11 @@ class Executions:
             answer = write_turns(message["N"], [to_json([write_bug(error)])])
         return [answer, *self._evict()]
 
-    def step(self, run: int, op: str) -> tuple[str, StepCall] | None:
-        """The ID of the run, and what the step calls."""
+    def step(self, run: int, op: str) -> tuple[Info, StepCall] | None:
+        """The run, and what the step calls."""
         driver = self._all.get(run)
         call = driver and driver.execution.steps.get(op)
-        return (driver.execution.info.id, call) if driver and call else None
+        return (driver.execution.info, call) if driver and call else None
 
     def forget_all(self) -> None:
         for run in list(self._all):
@@ -147,7 +156,8 @@ class Executions:
         run = message["Run"]
         if run not in self._all:
             start = message["Turns"][0][0]["Start"]
-            self._all[run] = Turns(self._workflows[start["Workflow"], start["Version"]], start, self._guard)
+            workflow = self._workflows[start["Workflow"], start["Version"]]
+            self._all[run] = Turns(workflow, start, self._guard, self._interception)
             if self._all[run].execution.has_thread:
                 self._threaded[run] = None
         elif run in self._threaded:

@@ -110,6 +110,8 @@ async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None
     tag = list(cases)[event["Case"]]
     if "Error" in event:
         return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False)
+    if branch.execution.on_message is not None and cases[tag].op in ("inbox", "request"):
+        branch.execution.on_message(branch.execution, cases[tag].chan or "", event)
     if event.get("Closed"):
         return SelectedInWorkflow(tag, event.get("Value"), False)
     if cases[tag].op in ("inbox", "recv"):

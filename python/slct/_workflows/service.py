@@ -17,6 +17,8 @@ from typing import Any
 from .. import _background
 from .._errors import SlctError
 from .._forms import to_json
+from .._interceptors import Hooks
+from .._metrics import Metrics
 from .._settings import Settings
 from .._transfers import Transfers
 from .attempts import Attempts
@@ -25,6 +27,7 @@ from .exchange import Exchange
 from .executions import Executions
 from .guard import GuardMode
 from .mailbox import Mailbox
+from .reports import KINDS, Reports
 from .session import Session
 from .step_definitions import Definition
 from .step_runner import StepRunner
@@ -57,6 +60,8 @@ class Setup:
     options: Wire
     fakes: Mapping[Definition, Callable[..., Any]]
     guard: GuardMode
+    hooks: Hooks
+    metrics: Metrics | None
 
 
 class Service:
@@ -65,12 +70,13 @@ class Service:
     def __init__(self, setup: Setup, worker: str, grace: float, transfers: Transfers) -> None:
         self._setup = setup
         self._transfers = transfers
-        self._declaration = setup.definitions.declare() | setup.options
         self._worker = worker
         self._grace = min(grace, GRACE_MAX)
         self._program = Mailbox(asyncio.get_running_loop())
         self._io = Mailbox(_background.loop())
-        self._runner = StepRunner(self._program, self._io, setup.fakes)
+        self._reports = Reports(setup.definitions, setup.hooks, setup.metrics, self._program)
+        self._declaration = setup.definitions.declare() | setup.options | self._reports.declare()
+        self._runner = StepRunner(self._program, self._io, setup.fakes, setup.hooks.step)
         self._attempts = Attempts(self._runner, self._io, transfers)
         self._session: Session | None = None
         self._executions: Executions | None = None
@@ -141,6 +147,7 @@ class Service:
             return await session.run(self._declaration | resumed, functools.partial(self._take, session, exchange))
         finally:
             exchange.close()
+            self._reports.closed(has_failed=self._grace_end is None)
             self._attempts.detach_all()
             if self._executions is not None:
                 self._program.post(self._executions.forget_all)
@@ -149,6 +156,7 @@ class Service:
     def _take(self, session: Session, exchange: Exchange, message: Wire) -> None:
         kind, executions = message["Is"], self._executions
         if kind == "session":
+            self._reports.opened(message)
             self._on_open(session)
         elif executions is None:
             return
@@ -158,6 +166,8 @@ class Service:
             self._attempts.begin(message, session, executions.step)
         elif kind in ("abort", "stored", "saved"):
             self._attempts.take(message)
+        elif kind in KINDS:
+            self._reports.take(message)
 
     def _in_program(self, exchange: Exchange, executions: Executions, message: Wire) -> None:
         if executions is self._executions:
@@ -165,7 +175,9 @@ class Service:
                 self._io.post_soon(exchange.answer, answer)
 
     def _on_open(self, session: Session) -> None:
-        self._executions = Executions(self._setup.definitions, session.bytes_max, self._setup.guard)
+        self._executions = Executions(
+            self._setup.definitions, session.bytes_max, self._setup.guard, self._reports.interception
+        )
         self._has_opened = True
         log.log(logging.INFO if self._has_warned else logging.DEBUG, "Workflows run with %s", session.endpoint)
         self._note_tried()

@@ -3,7 +3,7 @@
 import asyncio
 import threading
 import uuid
-from collections.abc import Awaitable, Generator
+from collections.abc import Awaitable, Generator, Mapping
 from concurrent.futures import Future
 from contextvars import ContextVar
 from typing import Any, Protocol
@@ -44,6 +44,7 @@ class StepContext:
         attempt: int = 1,
         last_details: Any = None,
         outlet: Outlet | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
         self.run_id = run_id
         """The ID of the run, such as `order/17`."""
@@ -53,6 +54,8 @@ class StepContext:
         """Counts from 1."""
         self.last_details = last_details
         """The details of the last heartbeat of an earlier attempt."""
+        self.headers: Mapping[str, str] = dict(headers or {})
+        """The headers of the run."""
         self._outlet = outlet
         self._cancelled = threading.Event()
         self._retry_after: int | None = None

@@ -5,11 +5,12 @@ import contextvars
 import functools
 import inspect
 import logging
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any
 
 from .._activity import is_async
 from .._errors import Failure, SlctError, describe, main_error
+from .._interceptors import AttemptCall, Hook, call_within
 from .._large import pack
 from .._request import given
 from .._threads import Threads
@@ -35,7 +36,10 @@ def read_fakes(steps: Mapping[Any, Callable[..., Any]]) -> dict[Definition, Call
 class StepRunner:
     """Make it in the event loop of the program, whose context variables the steps then see."""
 
-    def __init__(self, program: Mailbox, io: Mailbox, fakes: Mapping[Definition, Callable[..., Any]]) -> None:
+    def __init__(
+        self, program: Mailbox, io: Mailbox, fakes: Mapping[Definition, Callable[..., Any]], hooks: Sequence[Hook]
+    ) -> None:
+        self._hooks = hooks
         self._program = program
         self._io = io
         self._fakes = fakes
@@ -48,6 +52,9 @@ class StepRunner:
         definition = call.definition
         fake = self._fakes.get(definition)
         code = functools.partial(definition.function if fake is None else fake, *call.args, **call.kwargs)
+        if self._hooks:
+            attempt = AttemptCall(step.run_id, definition.name, None, step.headers, step.attempt)
+            code = functools.partial(call_within, self._hooks, attempt, code)
         context = self._context.copy()
         context.run(current_attempt.set, step)
         if definition.is_async if fake is None else is_async(fake):

@@ -14,12 +14,16 @@ from .event_loop import EventLoop
 from .execution import Branch, Execution, Info, Scope
 from .failures import Interruption
 from .guard import Guard
+from .interception import Interception
 from .selects import alone
 from .wire import Wire
 
 
 class Turns:
-    def __init__(self, workflow: Workflow[Any, Any], start: Wire, guard: Guard) -> None:
+    def __init__(
+        self, workflow: Workflow[Any, Any], start: Wire, guard: Guard, interception: Interception | None
+    ) -> None:
+        self._interception = interception
         self._workflow = workflow
         self._guard = guard
         id = start["ID"]
@@ -27,6 +31,8 @@ class Turns:
         self.execution = Execution(
             info, start, has_thread=not workflow.is_async, new_loop=EventLoop, wait_for_case=alone
         )
+        if interception is not None:
+            self.execution.on_message = interception.message
         self._main_scope = self.execution.main.scope
         # Compensations share a scope, because after a retry one of them can wait while the next ones run.
         self._undoing = Scope(self.execution, self.execution.root)
@@ -82,6 +88,12 @@ class Turns:
             operation.take(event, execution.causes)
 
     async def _run(self, start: Wire) -> Any:
+        if self._interception is None:
+            return await self._call(start)
+        with self._interception.workflow(self.execution, start.get("Input")):
+            return await self._call(start)
+
+    async def _call(self, start: Wire) -> Any:
         arguments = self._workflow.arguments(start.get("Input"))
         return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
 

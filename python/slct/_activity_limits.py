@@ -1,0 +1,36 @@
+"""The limits of an activity, as the definition that its worker declares. The nodes apply them."""
+
+from typing import Any
+
+from ._request import given
+from ._workflows.definitions import Limit, Limits, listed_limits
+from ._workflows.inputs import default_at, sent_as
+
+
+class ActivityLimits:
+    def __init__(self, concurrency: Limits, rate: Limits) -> None:
+        self._by_kind = {"concurrency": listed_limits(concurrency), "rate": listed_limits(rate)}
+
+    def declare(self, activity: str, accepts: Any) -> dict[str, Any]:
+        """The body of the definition. Raises TypeError if a limit names a field that the type `accepts` lacks."""
+        limits = [_write(kind, one, accepts) for kind, listed in self._by_kind.items() for one in listed]
+        return {"Activity": activity, "Limits": limits}
+
+
+def _write(kind: str, limit: Limit, accepts: Any) -> dict[str, Any]:
+    return given(
+        Kind=kind,
+        Name=limit.name,
+        Value=limit.limit,
+        Key=_write_field(limit.key, accepts),
+        Weight=_write_field(limit.weight, accepts),
+        Full=limit.full,
+        Attempts=limit.attempts or None,
+    )
+
+
+def _write_field(field: str | None, accepts: Any) -> dict[str, Any] | None:
+    if field is None:
+        return None
+    path = sent_as(field, accepts)
+    return given(Field=path, Default=default_at(path, accepts))
