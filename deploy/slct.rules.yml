@@ -109,3 +109,33 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Cluster {{ $labels.cluster }} cannot reach a receiver of callbacks.
+
+      # docs/hosts.md explains the hosts, which run the workflows of Python workers.
+      - alert: SlctHostRestarted
+        expr: increase(slct_host_restarts_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The host of {{ $labels.instance }} has failed or hung, and ended all its sessions. Look for host_lost in its log.
+
+      # A worker that crashes or freezes ends one session, so only a series of such ends counts.
+      - alert: SlctHostSessionsFail
+        expr: sum by (cluster, code) (increase(slct_host_sessions_ended_total{code!~"stopped|closed|no_leader"}[15m])) > 5
+        labels: { severity: warning }
+        annotations:
+          summary: Sessions of cluster {{ $labels.cluster }} keep ending with {{ $labels.code }}. Look for session_ended in the logs.
+
+      # 256 is the default of --host-sessions.
+      - alert: SlctHostManySessions
+        expr: slct_host_sessions > 0.8 * 256
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The host of {{ $labels.instance }} is near --host-sessions.
+
+      # 512 MiB is the default of --host-memory. The heap includes garbage, so a short peak does not count.
+      - alert: SlctHostMemory
+        expr: slct_host_heap_bytes > 0.5 * 512 * 1024 * 1024
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The host of {{ $labels.instance }} uses more than half of --host-memory.

@@ -23,6 +23,7 @@ const slow = (name: string): Series => ({
   [`slct_${name}_seconds_bucket le="+Inf"`]: "0+100x20",
 });
 const answers = (code: string, route = "/state/:id") => `slct_http_answers_total code="${code}" route="${route}"`;
+const ended = (code: string) => `slct_host_sessions_ended_total code="${code}"`;
 
 const stories: readonly (readonly [name: string, series: Series, alerts: readonly string[]])[] = [
   [
@@ -58,6 +59,12 @@ const stories: readonly (readonly [name: string, series: Series, alerts: readonl
   ["a state is paused", { 'slct_states status="paused"': "2x5 3x14" }, ["StatesPaused"]],
   ["states stay paused", { 'slct_states status="paused"': "2x20" }, []],
   ["a receiver is down", { slct_callback_hosts_down: "1x20" }, ["CallbackHostDown"]],
+  ["the thread of a host dies", { slct_host_restarts_total: "0x5 1x14" }, ["HostRestarted"]],
+  ["a worker keeps losing its session", { [ended("bad_request")]: "1+1x20" }, ["HostSessionsFail"]],
+  ["workers are deployed, and one freezes", { [ended("stopped")]: "1+9x20", [ended("timeout")]: "1x5 2x14" }, []],
+  ["many sessions", { slct_host_sessions: "250x20" }, ["HostManySessions"]],
+  ["a host is short of memory", { slct_host_heap_bytes: "300000000x20" }, ["HostMemory"]],
+  ["a host collects its garbage", { slct_host_heap_bytes: "300000000x5 90000000 300000000x5 90000000x7" }, []],
 ];
 
 function inputOf([written, values]: [string, string]): object {
@@ -116,7 +123,7 @@ test("a node has every metric and label value that the alerts and the dashboard 
     for (const [, label, values = ""] of labels.matchAll(/(\w+)[=!~]+"(.*?)"/g))
       for (const value of values.split("|")) {
         // A code has a series only after its first answer, and Prometheus adds the cluster.
-        if (label === "code") expect(errorCodes).toContain(value);
+        if (label === "code") expect([...errorCodes, "stopped"]).toContain(value);
         else if (label !== "cluster") expect(body).toMatch(new RegExp(`^${name}\\{.*${label}="${value}"`, "m"));
       }
   }
