@@ -65,6 +65,27 @@ def check_readable(hint: Any) -> None:
         raise TypeError(problem.message)
 
 
+@cached
+def has_checks(hint: Any) -> bool:
+    """Whether validators judge a value of this hint, so that it may fit today and not tomorrow."""
+    return _has_checks(hint, ())
+
+
+def _has_checks(hint: Any, parents: tuple[Any, ...]) -> bool:
+    if hint in parents or len(parents) == DEPTH_MAX:
+        return False
+    try:
+        form, reader = form_of(hint), _reader(hint)
+        if reader is _by_pydantic or _pydantic.rules(hint):
+            return _pydantic.has_checks(hint)
+        has_fields = reader is _record or is_named_tuple(form.kind)
+        parts = [one.hint for one in fields(hint)] if has_fields else form.args
+    except NameError:
+        return False
+    inner = () if reader is _choice else parts
+    return hasattr(form.kind, "__post_init__") or any(_has_checks(one, (*parents, hint)) for one in inner)
+
+
 def _obstacle(hint: Any, path: str, parents: tuple[Any, ...]) -> SlctError | None:
     if hint in parents or len(parents) == DEPTH_MAX:
         return None

@@ -26,17 +26,17 @@ def closest_first(value: Any, hints: list[Any]) -> list[Any]:
     for hint in hints:
         loss = _loss(value, hint, known)
         # In `Order | dict`, the dict is a fallback. As in release 0.3.0, it can overtake only a dataclass.
-        losses.append(loss if _has_record(hint) else max(loss, worst))
+        losses.append(loss if has_record(hint) else max(loss, worst))
         if loss != _NO_FIT and not is_dataclass(hint):
             worst = max(worst, loss)
     return [hints[at] for at in sorted(range(len(hints)), key=losses.__getitem__)]
 
 
-def _has_record(hint: Any, parents: tuple[Any, ...] = ()) -> bool:
+def has_record(hint: Any, parents: tuple[Any, ...] = ()) -> bool:
     form = form_of(hint)
     if hint in parents or form.kind is Literal:
         return False
-    return is_record(form.kind) or any(_has_record(one, (*parents, hint)) for one in form.args)
+    return is_record(form.kind) or any(has_record(one, (*parents, hint)) for one in form.args)
 
 
 def find(given: dict[str, Any], field: Field) -> tuple[Place, Any]:

@@ -4,8 +4,10 @@ import functools
 import importlib
 import json
 import sys
-from collections.abc import Callable
-from datetime import date, datetime
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from datetime import date, datetime, timezone
 from decimal import Decimal
 from typing import Annotated, Any, Union
 
@@ -16,6 +18,9 @@ _CONSTRAINED = (int, float, str, Decimal, date, datetime, list, tuple, dict)
 # These add no check to the rules of slct, which are strict already.
 _WITHOUT_EFFECT = ("Strict", "SkipValidation", "PlainSerializer", "WrapSerializer", "SerializeAsAny", "WithJsonSchema")
 _READING = ("__get_pydantic_core_schema__", "union_mode", "coerce_numbers_to_str")
+
+# The unix time in seconds at which the future begins for `FutureDate` and `FutureDatetime`. None: now.
+_future_start: ContextVar[float | None] = ContextVar("slct.future_start", default=None)
 
 
 def is_model(kind: object) -> bool:
@@ -82,17 +87,81 @@ def read(value: Any, hint: Any) -> Any:
         text = json.dumps(value)
     except TypeError:
         # It has bytes. Its other parts are still JSON, such as text for a date, which a strict type would refuse.
-        return adapter(hint).validate_python(value, strict=False)
-    if is_model(form.kind) and not rules(hint):
+        return _validator(adapter(hint)).validate_python(value, strict=False)
+    if is_model(form.kind) and not rules(hint) and _future_start.get() is None:
         return form.kind.model_validate_json(text)
-    return adapter(hint).validate_json(text)
+    return _validator(adapter(hint)).validate_json(text)
 
 
 def check(value: Any, hint: Any) -> Any:
     """Applies only the outermost rules, so that the validators of the value's parts do not run twice."""
     if not rules(hint):
         return value
-    return _checkers(hint)(type(value)).validate_python(value)
+    return _validator(_checkers(hint)(type(value))).validate_python(value)
+
+
+def has_checks(hint: Any) -> bool:
+    """Whether pydantic reads the clock or calls a function for this hint."""
+    try:
+        return any(_is_check_in(one) for one in _parts_of(adapter(hint).core_schema))
+    except Exception:
+        # Pydantic applies only the rules of such a hint.
+        return True
+
+
+@contextmanager
+def future_from(seconds: float) -> Iterator[None]:
+    """Within this block, the future begins at this unix time."""
+    token = _future_start.set(seconds)
+    try:
+        yield
+    finally:
+        _future_start.reset(token)
+
+
+def _is_check_in(schema: dict[str, Any]) -> bool:
+    return "now_op" in schema or "post_init" in schema or str(schema.get("type")).startswith("function-")
+
+
+def _parts_of(schema: Any) -> Iterator[dict[str, Any]]:
+    if type(schema) is dict:
+        yield schema
+    if type(schema) in (dict, list, tuple):
+        for part in schema.values() if type(schema) is dict else schema:
+            yield from _parts_of(part)
+
+
+def _validator(adapter: Any) -> Any:
+    return adapter if _future_start.get() is None else _validator_without_clock(adapter)
+
+
+@cached
+def _validator_without_clock(adapter: Any) -> Any:
+    make, schema = importlib.import_module("pydantic_core").SchemaValidator, _without_clock(adapter.core_schema)
+    try:
+        # Otherwise it takes the validators that the classes have.
+        return make(schema, _use_prebuilt=False)
+    except TypeError:
+        return make(schema)
+
+
+def _without_clock(schema: Any) -> Any:
+    if type(schema) in (list, tuple):
+        return type(schema)(map(_without_clock, schema))
+    if type(schema) is not dict:
+        return schema
+    if schema.get("now_op") != "future":
+        return {key: _without_clock(part) for key, part in schema.items()}
+    inner = {key: part for key, part in schema.items() if key not in ("now_op", "ref")}
+    reference = {"ref": schema["ref"]} if "ref" in schema else {}
+    return {"type": "function-after", "function": {"type": "no-info", "function": _future}, "schema": inner} | reference
+
+
+def _future(moment: date) -> date:
+    start = datetime.fromtimestamp(_future_start.get() or 0, timezone.utc)
+    if not (moment.timestamp() > start.timestamp() if isinstance(moment, datetime) else moment > start.date()):
+        raise ValueError("it should be in the future")
+    return moment
 
 
 @cached

@@ -24,7 +24,7 @@ from openai.types import responses
 
 from ._errors import Failure, SlctError
 from ._request import Duration
-from ._workflows import agent_tracing
+from ._workflows import agent_tracing, chat_streams
 from ._workflows.execution import current
 from ._workflows.step_context import current_step
 from ._workflows.step_definitions import Retry
@@ -41,6 +41,7 @@ _PASSING_STATUSES = frozenset({408, 409, 429})
 _PASSING_CODES = frozenset({"server_error", "rate_limit_exceeded", "vector_store_timeout"})
 
 agent_tracing.install()
+chat_streams.install()
 
 
 class Durable(agents.Model):
@@ -162,7 +163,7 @@ def _closing(events: Any) -> Any:
 
 
 async def _read(events: AsyncIterator[Any], stream: str) -> agents.ModelResponse:
-    attempt, response, problem = current_step(), None, "The stream of the model has ended before its response"
+    attempt, response, problem = current_step(), None, chat_streams.ENDED_EARLY
     async with _closing(events):
         async for event in events:
             if event.type == "response.output_text.delta" and event.delta:
@@ -176,6 +177,8 @@ async def _read(events: AsyncIterator[Any], stream: str) -> agents.ModelResponse
     if (error := getattr(response, "error", None)) is not None:
         message = f"The model has failed with {error.code}: {error.message[:MESSAGE_LENGTH_MAX]}"
         raise SlctError("model", message) if error.code in _PASSING_CODES else Failure(message, "model")
+    if getattr(response, "status", None) in ("failed", "cancelled"):
+        raise SlctError("model", f"The response of the model has the status {response.status}")
     return _model_response(response)
 
 

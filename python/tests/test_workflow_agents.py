@@ -6,9 +6,12 @@ import re
 import subprocess
 import sys
 import threading
+from dataclasses import dataclass, field
+from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import quote
+from uuid import UUID
 
 import httpx
 import pytest
@@ -113,7 +116,10 @@ class Provider(BaseHTTPRequestHandler):
             self.wfile.write(json.dumps(answer).encode())
             return
         for event in answer:
-            event() if callable(event) else self.wfile.write(f"data: {json.dumps(event)}\n\n".encode())
+            if callable(event):
+                event()
+            else:
+                self.wfile.write(f"data: {event if isinstance(event, str) else json.dumps(event)}\n\n".encode())
 
     def log_message(self, *_):
         pass
@@ -216,17 +222,18 @@ def test_the_timeline_has_the_tokens(start, provider, cluster, name):
     assert [one["Tokens"] for one in records if one["Kind"] == "step"] == [{"Input": 812, "Output": 40}]
 
 
-def test_a_model_of_chat_completions_streams_too(start, provider):
-    def chunk(**delta):
-        return {"id": "c", "choices": [{"index": 0, "delta": delta}]}
+def test_a_model_of_chat_completions_streams_too_and_is_retried_if_it_ends_early(start, provider):
+    def chunk(finish_reason=None, **delta):
+        return {"id": "c", "choices": [{"index": 0, "delta": delta, "finish_reason": finish_reason}]}
 
     asked = {"index": 0, "id": "call_1", "function": {"name": "look_up", "arguments": "{}"}}
-    provider.script += [[chunk(tool_calls=[asked])], [chunk(content="It is "), chunk(content="sent.")]]
-    model = Durable(agents.OpenAIChatCompletionsModel("some-model", provider.client))
+    provider.script += [[], [chunk(tool_calls=[asked]), "[DONE]"], [chunk(content="It")]]
+    provider.script += [[chunk("error"), "[DONE]"], [chunk(content="It is "), chunk("stop", content="sent.")]]
+    model = Durable(agents.OpenAIChatCompletionsModel("some-model", provider.client), retry=QUICK)
     run = start(running_of(Agent(name="agent", model=model, tools=[look_up])))
     assert run.result(timeout=PATIENCE) == "It is sent."
-    assert [one.value for one in run.subscribe("text")] == ["It is ", "sent."]
-    assert provider.requests[1]["messages"][-1] == {"role": "tool", "tool_call_id": "call_1", "content": "looked up"}
+    assert [one.value for one in run.subscribe("text")][-3:] == ["", "It is ", "sent."]
+    assert provider.requests[-1]["messages"][-1] == {"role": "tool", "tool_call_id": "call_1", "content": "looked up"}
 
 
 @pytest.mark.parametrize(
@@ -373,6 +380,34 @@ def test_a_step_can_be_a_tool(start):
     run = start(running_of(agent_with(double, halve, first=[call("double", n=4), call("halve", n=4)])))
     assert run.result(timeout=PATIENCE) == "8 in attempt 1 / 2"
     assert sorted(one.name for one in steps_of(run)) == ["double", "halve", "model", "model"]
+
+
+@dataclass
+class Cart:
+    items: list[str]
+    coupons: set[UUID]
+    total: Decimal = Decimal(0)
+    client: object = field(default_factory=object)
+
+
+def test_a_replay_has_what_a_step_has_written_to_the_context(start, caplog):
+    @function_tool
+    @slct.step
+    async def add(context: agents.RunContextWrapper[Cart], item: str) -> str:
+        context.context.items.append(item)
+        context.context.coupons.add(UUID(int=1))
+        context.context.total += Decimal("1.5")
+        return item
+
+    async def code():
+        cart = Cart(items := [], set())
+        calls = [call("add", item=item) | {"call_id": item} for item in "ab"]
+        await Runner.run(agent_with(add, first=calls), "Add them", context=cart)
+        await asyncio.sleep(0.01)
+        return sorted(items), [one.int for one in cart.coupons], cart.total
+
+    assert start(code).result(timeout=PATIENCE) == [["a", "b"], [1], "3.0"]
+    assert not [one for one in caplog.messages if "arguments" in one or "argument " in one]
 
 
 def test_a_plain_def_as_a_tool_pauses_the_run_with_advice(start):

@@ -59,6 +59,7 @@ class Cluster:
         if (ms := milliseconds(duration)) is None:
             raise SlctError("bad_request", f"Time can only advance by a finite duration: {duration!r}")
         self._control.call("advance", For=ms)
+        self._bugs.warn()
 
     def worker(
         self,
@@ -157,6 +158,7 @@ class Cluster:
         self._control.close_now()
         if "plain_client" in vars(self):
             self.plain_client.close()
+        self._bugs.warn()
 
     def __enter__(self) -> "Cluster":
         return self

@@ -164,12 +164,12 @@ class Attempt:
             fields = self._fields(outcome, "The error of the step has" if "Error" in outcome else "The result has")
         except SlctError as error:
             problem = {"Message": f"{error.message}. Pass a reference to large data", "Code": error.code}
-            fields = to_json({"Error": problem, "Final": True})[1:-1]
+            fields = to_json({"Error": problem | {"MaybeDone": True}, "Final": True})[1:-1]
         self._send(b"ended", fields and b"," + fields)
 
 
 def _final(error: SlctError) -> Wire:
-    return {"Error": {"Message": error.message, "Code": error.code}, "Final": True}
+    return {"Error": {"Message": error.message, "Code": error.code, "MaybeDone": True}, "Final": True}
 
 
 class Attempts:
@@ -199,7 +199,7 @@ class Attempts:
         elif (found := find(message["Run"], message["Op"])) is not None:
             attempt = self._asked[n] = Attempt(message, found[0], session, self._io)
             self._running += 1
-            self._runner.start(found[1], attempt.step, functools.partial(self._on_end, attempt))
+            self._runner.start(found[1], attempt.step, functools.partial(self._on_end, attempt, found[1]))
         else:
             # Its iteration or its execution has ended in the meantime.
             session.send(to_json({"Is": "ended", "N": n, **CANCELLED}))
@@ -240,7 +240,8 @@ class Attempts:
             with suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._is_idle.wait(), timeout)
 
-    def _on_end(self, attempt: Attempt, outcome: Wire) -> None:
+    def _on_end(self, attempt: Attempt, call: StepCall, outcome: Wire) -> None:
+        outcome = call.ended(outcome)
         if isinstance(outcome.get("Value"), Large):
             upload = asyncio.create_task(self._upload(attempt, outcome))
             self._uploads.add(upload)

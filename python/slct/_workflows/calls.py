@@ -6,11 +6,11 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, TypedDict, TypeVar, overload
 
 from .._cases import Case
-from .._decode import decode_whole
 from .._encode import encode
 from .._errors import Failure
 from .._large import pack
 from .._request import Duration, given, instant, milliseconds
+from .accepted import read_result
 from .definitions import Workflow
 from .execution import branch_for
 from .failures import write_error
@@ -186,7 +186,7 @@ def ask(id: str, name: str, data: object = None, returns: Any = Any, *, wait: Du
     `wait` limits the time in which the run must take the request. After that, it has any time to answer.
     """
     members = given(ID=id, Name=name, Value=pack(data, "data", f"The request {name}"), Wait=milliseconds(wait))
-    return Issued("ask", members, lambda _, answer: decode_whole(answer, returns, "answer"), numbers=3)
+    return Issued("ask", members, lambda _, answer: read_result(answer, returns, "answer"), numbers=3)
 
 
 def cancel(id: str, reason: object = None) -> Awaitable[None]:

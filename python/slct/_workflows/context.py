@@ -9,6 +9,7 @@ from uuid import UUID
 
 from .._encode import encode
 from .blocking import invoke
+from .definitions import Workflow
 from .execution import Info, branch_for, current
 
 P = ParamSpec("P")
@@ -81,6 +82,8 @@ def defer(undo: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> No
 
     The last compensation runs first. The body of a loop cannot register one.
     """
+    if isinstance(undo, Workflow):
+        raise TypeError(f"defer takes a function. To start a child, write slct.defer(slct.call, {undo.name}, …)")
     if not callable(undo):
         raise TypeError("defer takes a function and its arguments: slct.defer(refund, receipt)")
     branch = branch_for("slct.defer")

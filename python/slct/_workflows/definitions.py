@@ -1,18 +1,19 @@
 """What a worker declares: workflows with their limits, schedules, batches and debounces."""
 
+import dis
 import functools
 import inspect
 import sys
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Generic, Literal, Protocol, TypeAlias, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, Protocol, TypeAlias, TypeVar, overload
 
 from .._activity import resolve_hint, signature_of
 from .._decode import check_readable
 from .._encode import encode, encode_with_forms
-from .._errors import Failure, SlctError
+from .._errors import SlctError
 from .._request import Duration, check_type, given, milliseconds
-from .inputs import decode_repeatably, default_at, sent_as
+from .inputs import default_at, sent_as
 from .wire import Wire
 
 In = TypeVar("In")
@@ -57,6 +58,9 @@ class Workflow(Generic[In, Out]):
         self._options = options
         self.__doc__ = function.__doc__
         parameters = list(signature_of(function).parameters.values())
+        if _is_method(function, parameters):
+            advice = f"Make it a function, or register a bound method: slct.workflow(version=1)(instance.{name})"
+            raise TypeError(f"The workflow {name} is a method, so it would get its input as `self`. {advice}")
         needed = [one for one in parameters if one.default is one.empty and one.kind.name[:3] != "VAR"]
         self._input = parameters[0] if parameters and "POSITIONAL" in parameters[0].kind.name else None
         if any(one is not self._input for one in needed):
@@ -70,13 +74,13 @@ class Workflow(Generic[In, Out]):
         return hint_of(self.function, signature_of(self.function).return_annotation)
 
     @functools.cached_property
-    def _accepts(self) -> Any:
+    def accepts(self) -> Any:
         return Any if self._input is None else hint_of(self.function, self._input.annotation)
 
     def declare(self) -> Wire:
         """Raises TypeError if no input can fit, or if a limit names a field that the input does not have."""
         if self._input is not None and self._input.default is self._input.empty:
-            check_readable(self._accepts)
+            check_readable(self.accepts)
         limits: Wire = {
             kind: [self._with_json_fields(one) for one in self._options[kind]]
             for kind in ("Concurrency", "Rate")
@@ -85,17 +89,32 @@ class Workflow(Generic[In, Out]):
         return {"Name": self.name, "Version": self.version, **self._options, **limits}
 
     def _with_json_fields(self, limit: Wire) -> Wire:
-        paths = {part: sent_as(limit[part], self._accepts) for part in ("Key", "Weight") if part in limit}
-        defaults = {f"{part}Default": default_at(path, self._accepts) for part, path in paths.items()}
+        paths = {part: sent_as(limit[part], self.accepts) for part in ("Key", "Weight") if part in limit}
+        defaults = {f"{part}Default": default_at(path, self.accepts) for part, path in paths.items()}
         return limit | paths | given(**defaults)
 
-    def arguments(self, input: Any) -> tuple[Any, ...]:
-        if self._input is None or (input is None and self._input.default is not self._input.empty):
-            return ()
-        try:
-            return (decode_repeatably(input, self._accepts, "input"),)
-        except SlctError as error:
-            raise Failure(error.message, error.code, error.details) from None
+    def takes(self, input: Any) -> bool:
+        """Whether the function gets this input, and not the default of its parameter."""
+        return self._input is not None and (input is not None or self._input.default is self._input.empty)
+
+    if not TYPE_CHECKING:
+
+        def __call__(self, *args: Any, **kwargs: Any) -> NoReturn:
+            child, run = f"await slct.call({self.name}, …)", f"client.start({self.name}, …)"
+            raise TypeError(f"{self.name} is a workflow. Start it as a child with `{child}`, or with `{run}`")
+
+
+def _is_method(function: Callable[..., Any], parameters: Sequence[inspect.Parameter]) -> bool:
+    """Whether the input would be taken for `self`. A method that has no input and never uses `self` works anyway."""
+    if not parameters or parameters[0].name not in ("self", "cls") or inspect.ismethod(function):
+        return False
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    if code is None or function.__qualname__.split(".")[-2:-1] in ([], ["<locals>"]):
+        return False
+    # An instruction can have several variables.
+    used = (one.argval for one in dis.get_instructions(code) if one.opname.startswith(("LOAD_FAST", "STORE_FAST")))
+    names = {name for one in used for name in (one if isinstance(one, tuple) else [one])}
+    return len(parameters) > 1 or parameters[0].name in {*names, *code.co_cellvars}
 
 
 def hint_of(function: Callable[..., Any], written: Any) -> Any:

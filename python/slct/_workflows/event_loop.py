@@ -255,9 +255,7 @@ class EventLoop(Loop):
         if "wait_for" in callers:
             # Only Python 3.11 makes a task here. Without a branch, the operations have the same names in all versions.
             return self.start(coro, parent, context, name)
-        place = parent.here()
-        branch = Branch(self._execution, parent.issue("branch", place, {}), parent.scope, place)
-        task = self.start(coro, branch, context, name)
+        task = self.start(coro, parent.fork(parent.here()), context, name)
         task.is_started_by_code = True
         return task
 

@@ -17,6 +17,7 @@ from .._errors import frames_of
 from . import places
 from .failures import Interruption, bug_in, causes_of, write_bug, write_error
 from .step_definitions import StepCall
+from .tool_context import Restored
 from .wire import Wire
 
 T = TypeVar("T")
@@ -32,6 +33,10 @@ bug_listeners: list[Callable[[str, BaseException], object]] = []
 # The warnings about the code that this process has logged, and the most of them.
 _warned: set[str] = set()
 WARNED_MAX = 1000
+
+# The longest name of an operation that a host takes, and of a branch that becomes an anchor.
+OP_LENGTH_MAX = 240
+ANCHOR_LENGTH_MAX = 32
 
 current: ContextVar["Branch | None"] = ContextVar("slct.branch", default=None)
 
@@ -186,7 +191,7 @@ class Scope:
 
 
 class Branch:
-    __slots__ = ("_issued_at", "_random", "count", "execution", "futures", "path", "place", "scope")
+    __slots__ = ("_issued_at", "_random", "anchor", "count", "execution", "futures", "path", "place", "scope")
 
     def __init__(self, execution: "Execution", path: str, scope: Scope, place: str | None = None) -> None:
         self.execution = execution
@@ -196,6 +201,8 @@ class Branch:
         self.place = place
         self.count = 0
         self.futures = 0
+        # An ancestor with a short name, below which this branch continues if its own name gets too long.
+        self.anchor: Branch | None = None
         self._issued_at: str | None = None
         self._random: tuple[int, Random] | None = None
 
@@ -225,12 +232,21 @@ class Branch:
     def issue(self, do: str, place: str | None, members: Wire, numbers: int = 1) -> str:
         """Sends a command as the next operation, and returns its name."""
         op = self.next_op
+        if len(op) > OP_LENGTH_MAX and self.anchor is not None and self.anchor.scope is self.scope:
+            self.path, self.count = self.anchor.issue("branch", place, {}), 0
+            op = self.next_op
         self._issued_at = place
         self.execution.watched = None
         if not self.scope.is_over:
             self.count += numbers
             self.send({"Do": do, "Op": op, **members}, place)
         return op
+
+    def fork(self, place: str | None) -> "Branch":
+        """The branch of a new task. Its name is longer than this one, so a chain of tasks needs an anchor."""
+        branch = Branch(self.execution, self.issue("branch", place, {}), self.scope, place)
+        branch.anchor = self.anchor if len(branch.path) > ANCHOR_LENGTH_MAX and self.anchor else self
+        return branch
 
     def expect(self, op: str) -> Operation:
         """Call it for the operation that this branch has issued last."""
@@ -269,6 +285,9 @@ class Execution:
         self.now = 0
         # The code has asked the event loop for the time since the current event.
         self.has_read_clock = False
+        # A validator has accepted a value since the last step. The run must store that before it has further effects.
+        self.has_checked = False
+        self.restored: Restored = {}
         self.loop = new_loop(self)
         self.root = Scope(self, None)
         self.main = Branch(self, "", Scope(self, self.root))

@@ -1,5 +1,6 @@
 """Exceptions as errors of the protocol and back, and the operations that have caused them."""
 
+import asyncio
 import builtins
 import typing
 from collections.abc import Iterator, Sequence
@@ -17,6 +18,10 @@ ERRORS_MAX = 2048
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
 _COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
+_TIMEOUT = (
+    "The time of asyncio.timeout or wait_for is over, and the code does not catch that. Catch TimeoutError, raise "
+    "slct.Failure there if the run should fail, and resume the run"
+)
 
 
 class Interruption(str):
@@ -35,7 +40,9 @@ def bug_in(error: BaseException) -> BaseException | None:
 
 
 def write_bug(error: BaseException, place: str | None = None) -> Wire:
-    bug = {"Do": "bug", "Message": describe(error)[1], "Frames": [], **trace_of(error), "Class": type(error).__name__}
+    is_timeout = isinstance(error, TimeoutError) and isinstance(error.__cause__, asyncio.CancelledError)
+    message = _TIMEOUT if is_timeout else describe(error)[1]
+    bug = {"Do": "bug", "Message": message, "Frames": [], **trace_of(error), "Class": type(error).__name__}
     return {**bug, "Place": place} if (place := places.of_error(error) or place) else bug
 
 
@@ -60,12 +67,17 @@ def write_error(error: BaseException) -> Wire:
 def read_failure(wire: Wire, causes: Sequence[str]) -> Failure:
     """A subclass is built without its constructor, which may take anything."""
     failure = plain = read_error(wire)
-    if (kind := _class_named(wire.get("Class"))) is not None:
-        failure = Exception.__new__(kind)
+    if (kind := _class_named(wire.get("Class"))) is not None and not issubclass(kind, _GROUP):
+        failure = _builtin_base(kind).__new__(kind)
         failure.args, failure.__cause__ = plain.args, plain.__cause__
         vars(failure).update(vars(plain) | _read_attributes(kind, split_details(wire.get("Details"))[1]))
     vars(failure).update(_received=wire, _causes=causes)
     return failure.with_traceback(plain.__traceback__)
+
+
+def _builtin_base(kind: Any) -> Any:
+    """The class that lays out the instances, such as OSError. Only its `__new__` may make one."""
+    return kind if kind.__module__ == "builtins" else _builtin_base(kind.__base__)
 
 
 def add_causes(error: BaseException, causes: Sequence[str]) -> None:

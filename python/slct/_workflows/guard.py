@@ -88,6 +88,11 @@ def _mistake_in(frame: FrameType, function: Any) -> tuple[Execution, str] | None
     return branch.execution, f"Workflow code {does}, which a replay cannot repeat. Use {instead}"
 
 
+def is_unrepeatable(function: Any) -> bool:
+    """Whether this function in C reads the clock or draws a random number."""
+    return function.__name__ in _NAMES and _mistake(function) is not None
+
+
 def _mistake(function: Any) -> tuple[str, str] | None:
     owner = getattr(function, "__self__", None)
     if owner is time or (isinstance(owner, type) and issubclass(owner, date)):

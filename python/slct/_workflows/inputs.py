@@ -3,31 +3,13 @@
 from contextlib import suppress
 from typing import Any
 
-from .._decode import decode_whole
-from .._encode import encode_with_forms, invalid
+from .._encode import encode_with_forms
 from .._errors import SlctError
 from .._hints import form_of
 from .._shapes import fields, is_record
 
-_VARIES = (
-    "lacks a field whose default changes, such as a new UUID or the current time, so a replay would read another "
-    "value. Send that field, or give it the default None"
-)
 
-
-def decode_repeatably(value: Any, hint: Any, path: str) -> Any:
-    """As `decode_whole`, but it also raises `invalid_value` if each replay would get another result."""
-    read = decode_whole(value, hint, path)
-    if (
-        read is not value
-        and (written := _json_of(read)) != value
-        and _json_of(decode_whole(value, hint, path)) != written
-    ):
-        raise invalid(path, _VARIES)
-    return read
-
-
-def _json_of(value: Any) -> Any:
+def json_of(value: Any) -> Any:
     with suppress(SlctError):
         return encode_with_forms(value, "")
     return None
@@ -59,5 +41,5 @@ def default_at(path: str, hint: Any) -> Any:
     declared = getattr(kind, "model_fields", None) or getattr(kind, "__dataclass_fields__", {})
     default = getattr(declared.get(field.name), "default", None)
     # A dataclass can have pydantic's `Field(0)` as its default.
-    value = _json_of(getattr(default, "default", default))
+    value = json_of(getattr(default, "default", default))
     return value if isinstance(value, str | int | float) else None

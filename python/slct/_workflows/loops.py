@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar, overload
 
 from .._activity import signature_of
-from .._decode import decode_whole
 from .._hints import form_of
 from .._large import INLINE_STATE_BYTES_MAX, pack
+from .accepted import read_result
 from .blocking import invoke
 from .definitions import hint_of
 from .endings import settled
@@ -78,7 +78,7 @@ class _Loop:
             operation = branch.expect(op)
         if "Error" in event:
             raise self._cancellation or read_failure(event["Error"], operation.causes)
-        return decode_whole(event.get("Value"), self._result_hint, "the result of the loop")
+        return read_result(event.get("Value"), self._result_hint, "the result of the loop", is_state=True)
 
     async def _event(self, branch: Branch, operation: Operation) -> Wire:
         while operation.event is None:
@@ -117,7 +117,7 @@ class _Loop:
         return {"Error": execution.cancellation or _CANCELLED, "Causes": causes_of(self._cancellation)}
 
     async def _call(self, state: Any) -> Wire:
-        result = await invoke(self._body, decode_whole(state, self._state_hint, "state"))
+        result = await invoke(self._body, read_result(state, self._state_hint, "state", is_state=True))
         if isinstance(result, Done):
             return {"Done": True, "Value": pack(result.value, "the result of the loop", "The result of the loop")}
         return {"Value": _pack_state(result)}

@@ -6,14 +6,13 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
 from .._cases import Case, Place, Selected, SelectedInWorkflow, write_need
-from .._decode import decode_whole
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
 from .._large import pack
 from .._request import Namespace, milliseconds
+from .accepted import read_result, read_sent
 from .execution import Branch, Operation, branch_for
 from .failures import read_failure
-from .inputs import decode_repeatably
 from .receipts import note_receive
 from .waits import Pending, begin, named, wait
 from .wire import Wire
@@ -145,11 +144,12 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
     if case.op == "take":
         return Place(event["Value"])
     if case.op in ("result", "result_of"):
-        return decode_whole(event.get("Value"), case.returns, "result")
+        return read_result(event.get("Value"), case.returns, "result")
+    execution = branch.execution
     try:
-        value = decode_repeatably(event.get("Value"), case.returns, "value")
+        value = read_sent(execution, event.get("Value"), case.returns, "value", is_accepted=execution.is_replay)
     except SlctError as error:
-        branch.execution.halt({"Do": "refuse", "Op": operation.op, "Message": describe(error)[1]})
+        execution.halt({"Do": "refuse", "Op": operation.op, "Message": describe(error)[1]})
         # The execution is over, and has cancelled this task.
         await asyncio.sleep(0)
         raise

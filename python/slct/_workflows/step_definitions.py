@@ -2,13 +2,18 @@
 
 import functools
 import inspect
+import math
+import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
 
 from .._activity import is_async, signature_of
+from .._encode import INTEGER_MAX
 from .._request import Duration, given, milliseconds
+from .arguments import Arguments
 from .definitions import hint_of
+from .tool_context import ToolContext
 from .wire import Wire
 
 
@@ -17,7 +22,7 @@ class Retry:
     """The retry policy of a step or an activity.
 
     Args:
-        attempts: The most attempts, 10 by default. With 1, the step runs at most once.
+        attempts: The most attempts, 10 by default. With 1, the step runs at most once. `math.inf` is no limit.
         first: The pause after the first attempt, 1 s by default. Jitter shortens each pause by up to 20 %.
         max: The longest pause, a minute by default.
         factor: Each pause is so many times as long as the previous one. The default is 2.
@@ -26,7 +31,7 @@ class Retry:
             paused, and a resume gives the step all its attempts again.
     """
 
-    attempts: int | None = None
+    attempts: int | float | None = None
     first: Duration | None = None
     max: Duration | None = None
     factor: float | None = None
@@ -38,7 +43,7 @@ def write_retry(retry: Retry | None) -> Wire | None:
     if retry is None:
         return None
     return given(
-        attempts=retry.attempts,
+        attempts=INTEGER_MAX if retry.attempts == math.inf else retry.attempts,
         first=milliseconds(retry.first),
         max=milliseconds(retry.max),
         factor=retry.factor,
@@ -72,8 +77,32 @@ class Definition:
             return Any
         return hint_of(self.function, written)
 
+    @functools.cached_property
+    def parameters(self) -> inspect.Signature | None:
+        """Those of the outermost function, because a decorator may add arguments."""
+        options: dict[str, Any] = {"follow_wrapped": False}
+        if sys.version_info >= (3, 14):
+            from annotationlib import Format
+
+            options["annotation_format"] = Format.FORWARDREF
+        try:
+            return inspect.signature(self.function, **options)
+        except (TypeError, ValueError):
+            return None
+
 
 class StepCall(NamedTuple):
     definition: Definition
-    args: tuple[Any, ...]
-    kwargs: dict[str, Any]
+    # The instance of a method. It is never copied.
+    bound: tuple[Any, ...]
+    arguments: Arguments
+    context: ToolContext | None
+
+    def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """The positional arguments and the keywords of one attempt."""
+        args, kwargs = self.arguments.for_attempt()
+        return self.bound + args, kwargs
+
+    def ended(self, outcome: Wire) -> Wire:
+        """All fields of `ended` for an attempt with this outcome."""
+        return outcome if self.context is None or "Error" in outcome else outcome | self.context.writes()

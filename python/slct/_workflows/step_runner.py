@@ -51,7 +51,8 @@ class StepRunner:
         """`on_end` gets the fields of `ended`, in the thread of the I/O. That thread also calls this method."""
         definition = call.definition
         fake = self._fakes.get(definition)
-        code = functools.partial(definition.function if fake is None else fake, *call.args, **call.kwargs)
+        args, kwargs = call.for_attempt()
+        code = functools.partial(definition.function if fake is None else fake, *args, **kwargs)
         if self._hooks:
             attempt = AttemptCall(step.run_id, definition.name, None, step.headers, step.attempt)
             code = functools.partial(call_within, self._hooks, attempt, code)
@@ -122,7 +123,8 @@ def _returned(value: object, definition: Definition, step: StepContext) -> Wire:
         return given(Value=packed, Notes=step._notes)
     except SlctError as error:
         # Another attempt would repeat the effect, and return the same kind of value.
-        raise Failure(error.message, error.code, error.details) from None
+        failure = Failure(error.message, error.code, error.details)
+        return {"Error": write_error(failure) | {"MaybeDone": True}, "Final": True}
 
 
 def _raised(error: BaseException, definition: Definition, step: StepContext) -> Wire:

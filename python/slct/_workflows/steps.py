@@ -6,19 +6,24 @@ import functools
 from collections.abc import Callable, Coroutine
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from .._decode import decode_whole
 from .._request import Duration, given, milliseconds
+from .accepted import read_result
+from .arguments import Arguments
 from .blocking import block, can_block
 from .execution import Branch, current
 from .outer_variables import warn_of_assignments
+from .plain_data import hash_of
 from .step_definitions import Definition, Retry, StepCall
 from .threads import refuse_handed_step
+from .tool_context import context_in
 from .waits import Pending, begin, named, wait
 
 P = ParamSpec("P")
 Q = ParamSpec("Q")
 R = TypeVar("R", covariant=True)
 T = TypeVar("T")
+
+_CHANGES_ARGUMENT = "the step {} changes an argument ({}). A replay skips that code, so return the value instead"
 
 
 class Step(Generic[P, R]):
@@ -88,18 +93,45 @@ class Step(Generic[P, R]):
     def _in_workflow(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Pending[Any]:
         # The coroutine may run in a task of `gather`, whose stack does not have the calling line.
         place = branch.here()
-        call = StepCall(self._definition, self._bound + args, kwargs)
-        return named(_perform(call, place), self._definition.name, place)
+        definition = self._definition
+        # The salt keeps equal arguments of two runs from having one hash.
+        args_hash = hash_of(self._by_name(branch, args, kwargs), str(branch.execution.seed))
+        context = context_in((*args, *kwargs.values()), definition.name)
+        call = StepCall(definition, self._bound, Arguments(args, kwargs), context)
+        return named(_perform(call, args_hash, place), definition.name, place)
+
+    def _by_name(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
+        """The same whether the call has used positions or keywords. It pauses the run if they do not fit the step."""
+        if (parameters := self._definition.parameters) is None:
+            return args, kwargs
+        try:
+            return parameters.bind(*(None for _ in self._bound), *args, **kwargs).arguments
+        except TypeError as error:
+            # In a replay the journal may have the failure of this call, and what the code has made of it.
+            if not branch.execution.is_replay:
+                branch.execution.refuse(f"The step {self._definition.name} cannot take these arguments: {error}")
+            return args, kwargs
 
 
-async def _perform(call: StepCall, place: str | None) -> Any:
+async def _perform(call: StepCall, args_hash: str, place: str | None) -> Any:
     definition = call.definition
     branch, returns = begin(f"This call of the step {definition.name}"), definition.returns
-    operation = branch.expect(branch.issue("step", place, definition.command))
+    execution = branch.execution
+    command = definition.command | {"Args": args_hash}
+    if execution.has_checked:
+        command["Checkpoint"] = True
+        execution.has_checked = False
+    operation = branch.expect(branch.issue("step", place, command))
     if not branch.scope.is_over:
-        branch.execution.steps[operation.op], operation.step = call, definition.name
-    event = await wait(branch, operation, "step")
-    return decode_whole(event.get("Value"), returns, f"the result of {definition.name}")
+        execution.steps[operation.op], operation.step = call, definition.name
+    try:
+        event = await wait(branch, operation, "step")
+    finally:
+        if operation.event is not None and call.arguments.write_back():
+            execution.warn_once(_CHANGES_ARGUMENT.format(definition.name, place))
+    if call.context is not None and "Writes" in event:
+        call.context.restore(event["Writes"], execution.restored)
+    return read_result(event.get("Value"), returns, f"the result of {definition.name}")
 
 
 class _Decorator(Protocol):

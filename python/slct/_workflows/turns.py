@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Hashable
 from typing import Any
 
 from .._large import pack
+from .accepted import read_input
 from .blocking import invoke
 from .definitions import Workflow
 from .endings import settled
@@ -94,7 +95,7 @@ class Turns:
             return await self._call(start)
 
     async def _call(self, start: Wire) -> Any:
-        arguments = self._workflow.arguments(start.get("Input"))
+        arguments = read_input(self._workflow, start)
         return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
 
     def _begin(self, branch: Branch, code: Callable[[], Awaitable[Any]], ending: Wire) -> "asyncio.Task[Any]":

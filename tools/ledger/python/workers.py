@@ -66,7 +66,7 @@ class Worker:
 
     def _request_of(self, run: int, op: str) -> Json:
         found = self.executions.step(run, op)
-        return None if found is None else found[1].args[0]
+        return None if found is None else found[1].for_attempt()[0][0]
 
 
 def serve() -> None:

@@ -139,7 +139,8 @@ export function expire(world: World, due: ModelDeadline): void {
     case "lease":
       demand(state, "a lease is of a state");
       endLease(world, state, true);
-      if (world.version > 1) fail(world, state, "no put-back came before the lease ended");
+      if (world.version > 3) fail(world, state, "its worker did not answer before the lease ended");
+      else if (world.version > 1) fail(world, state, "no put-back came before the lease ended");
       if (state.paused !== undefined) return;
       if (isGivenUp(world, state)) state.paused = "attempts";
       else if (world.version > 1 && state.callback !== undefined)

@@ -1,0 +1,84 @@
+"""The arguments of one call of a step. Each attempt gets them as they were at the call."""
+
+import functools
+from collections.abc import Callable, MutableSequence
+from typing import Any
+
+from .plain_data import Copy, members_of
+
+_ABSENT = object()
+
+
+class Arguments:
+    def __init__(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
+        self._at_call = Copy((args, *kwargs.values()))
+        self._names = list(kwargs)
+        self._last: Copy | None = None
+
+    def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Any thread may call it, because nothing changes the copy that was made at the call."""
+        copy = self._at_call
+        if copy.twins:
+            copy = self._last = Copy(copy.value)
+        args, *values = copy.value
+        return args, dict(zip(self._names, values, strict=True))
+
+    def write_back(self) -> bool:
+        """Repeats in the originals what the last attempt has changed in its copy. Returns whether there was a change.
+
+        A program may give a step a cache or a list to fill, and must not lose that silently.
+        """
+        last, self._last = self._last, None
+        if last is None:
+            return False
+        parts = [(original, before, last.twin_of(before)) for original, before in self._at_call.twins.values()]
+        originals = {id(after): original for original, _, after in parts}
+
+        def original_of(part: Any) -> Any:
+            return originals.get(id(part), part)
+
+        changes = [_repeat(original, before, after, last.twin_of, original_of) for original, before, after in parts]
+        return any(changes)
+
+
+def _repeat(
+    original: Any, before: Any, after: Any, twin_of: Callable[[Any], Any], original_of: Callable[[Any], Any]
+) -> bool:
+    """It looks at one level, and keeps what others have changed in `original` since the call."""
+    if isinstance(before, set):
+        original -= before - after
+        original |= after - before
+        return bool(before != after)
+    if isinstance(before, MutableSequence):
+        items = list(after)
+        has_grown = len(items) >= len(before) and all(map(functools.partial(_is_same, twin_of), before, items))
+        if not has_grown:
+            original.clear()
+        original.extend(map(original_of, items[len(before) :] if has_grown else items))
+        return not has_grown or len(items) > len(before)
+    is_dict = isinstance(before, dict)
+    old, new = (before, dict(after)) if is_dict else (members_of(before), members_of(after))
+    changed = [key for key, member in new.items() if not _is_same(twin_of, old.get(key, _ABSENT), member)]
+    if not is_dict:
+        changed = [name for name in changed if not _is_cached(type(before), name)]
+        for name in changed:
+            object.__setattr__(original, name, original_of(new[name]))
+        return bool(changed)
+    removed = old.keys() - new.keys()
+    for key in removed:
+        original.pop(key, None)
+    for key in changed:
+        original[key] = original_of(new[key])
+    return bool(changed or removed)
+
+
+def _is_same(twin_of: Callable[[Any], Any], before: Any, after: Any) -> bool:
+    """Whether the attempt has left this part in its place. The copy of a tuple is a new object, and has no twin."""
+    if twin_of(before) is after:
+        return True
+    is_tuple = isinstance(before, tuple) and type(after) is type(before) and len(after) == len(before)
+    return is_tuple and all(map(functools.partial(_is_same, twin_of), before, after))
+
+
+def _is_cached(kind: type, name: str) -> bool:
+    return isinstance(getattr(kind, name, None), functools.cached_property)

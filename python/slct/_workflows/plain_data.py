@@ -1,0 +1,188 @@
+"""Copies and hashes the plain data in the arguments of a step. Other objects, such as clients, stay as they are."""
+
+import copy
+import dataclasses
+import functools
+import hashlib
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Iterable
+from datetime import date, datetime, time, timedelta, tzinfo
+from decimal import Decimal
+from enum import Enum
+from fractions import Fraction
+from pathlib import PurePath
+from typing import Any, Literal, TypeAlias
+from uuid import UUID
+
+from .._pydantic import is_model
+from .._shapes import is_named_tuple
+
+# So few bytes fit countless values, so a hash tells next to nothing of a key or a token.
+HASH_BYTES = 4
+
+_Kind: TypeAlias = Literal["value", "opaque", "frozen", "sequence", "set", "dict", "record", "object"]
+"""An opaque value cannot change, but has no place in a hash. A frozen one is a tuple or a frozenset."""
+
+_ATOMS = frozenset({type(None), bool, int, float, str})
+_VALUES = (type(None), int, float, complex, str, bytes, Decimal, Fraction, date, time, timedelta, UUID, Enum, PurePath)
+_OPAQUE_PACKAGES = ("pydantic", "pydantic_core", "ipaddress")
+_MODEL_SLOTS = ("__pydantic_extra__", "__pydantic_private__")
+# The most classes whose kind is remembered.
+_KINDS_MAX = 4096
+
+
+class Copy:
+    """A deep copy of the plain data in a value. Parts that the original shares are shared in the copy too."""
+
+    def __init__(self, original: Any) -> None:
+        # Each mutable part of the original with its twin, by the ID of that part.
+        self.twins: dict[int, tuple[Any, Any]] = {}
+        try:
+            self.value = self._copy(original, is_checked=False)
+        except RecursionError:
+            self.twins, self.value = {}, original
+
+    def twin_of(self, part: Any) -> Any:
+        return self.twins[id(part)][1] if id(part) in self.twins else part
+
+    def _copy(self, value: Any, *, is_checked: bool) -> Any:
+        """`is_checked`: the value is a part of a record that has only plain data."""
+        kind = _kind_of(value)
+        if kind in ("value", "opaque", "object") or id(value) in self.twins:
+            return self.twin_of(value)
+        if kind == "record" and not is_checked and not _is_plain(value, set()):
+            return value
+        inner = functools.partial(self._copy, is_checked=is_checked or kind == "record")
+        if kind == "frozen":
+            return _with_items(value, [inner(item) for item in value]) if isinstance(value, tuple) else value
+        twin = copy.copy(value)
+        self.twins[id(value)] = value, twin
+        if kind == "record":
+            for name, member in members_of(value).items():
+                object.__setattr__(twin, name, inner(member))
+        elif kind == "dict" and not _is_flat(value.values()):
+            for key, member in value.items():
+                twin[key] = inner(member)
+        elif kind == "sequence" and not _is_flat(value):
+            twin.clear()
+            twin.extend(map(inner, value))
+        return twin
+
+
+def members_of(record: Any) -> dict[str, Any]:
+    """The attributes of an object, also those in slots."""
+    slots = _MODEL_SLOTS if is_model(type(record)) else _field_names(record)
+    return {name: getattr(record, name) for name in slots if hasattr(record, name)} | getattr(record, "__dict__", {})
+
+
+def hash_of(value: Any, salt: str) -> str:
+    """It is the same in every process and on every version of Python, and ignores the order of sets and of keys."""
+    try:
+        text = _Text().of(value)
+    except (RecursionError, ValueError):
+        # The value is nested too deeply, or has an integer with more digits than Python prints.
+        text = "?"
+    return _digest(f"{salt} {text}", HASH_BYTES)
+
+
+class _Text:
+    def __init__(self) -> None:
+        self._known: dict[int, str] = {}
+
+    def of(self, value: Any, is_checked: bool = False) -> str:
+        kind = _kind_of(value)
+        if kind == "value":
+            return _text_of_value(value)
+        if kind in ("opaque", "object") or (kind == "record" and not is_checked and not _is_plain(value, set())):
+            return "?"
+        if id(value) not in self._known:
+            # A part that contains itself gets this text there.
+            self._known[id(value)] = "?"
+            text = self._of_parts(value, kind, is_checked or kind == "record")
+            self._known[id(value)] = text if len(text) < 100 else _digest(text, 16)
+        return self._known[id(value)]
+
+    def _of_parts(self, value: Any, kind: _Kind, is_checked: bool) -> str:
+        if kind == "record":
+            fields = {name: getattr(value, name, None) for name in _field_names(value)}
+            value = fields | (getattr(value, "__pydantic_extra__", None) or {})
+        if isinstance(value, dict):
+            members = (f"{self.of(key, is_checked)}:{self.of(member, is_checked)}" for key, member in value.items())
+            return f"{{{','.join(sorted(members))}}}"
+        if isinstance(value, set | frozenset):
+            return f"<{','.join(sorted(self.of(item, is_checked) for item in value))}>"
+        texts = map(ascii, value) if _is_flat(value) else (self.of(item, is_checked) for item in value)
+        return f"[{','.join(texts)}]"
+
+
+def _text_of_value(value: Any) -> str:
+    """`ascii` is used in place of `repr`, whose escapes change with the version of Unicode."""
+    if type(value) in _ATOMS:
+        return ascii(value)
+    if isinstance(value, Enum):
+        return ascii(value.name)
+    if isinstance(value, date | datetime | time):
+        return value.isoformat()
+    if isinstance(value, bytes):
+        return hashlib.blake2b(value, digest_size=16).hexdigest()
+    # A subclass may print its address.
+    base: Any = next(one for one in _VALUES if isinstance(value, one))
+    return ascii(base.__repr__(value) if base in (int, float, complex) else base.__str__(value))
+
+
+def _digest(text: str, size: int) -> str:
+    return hashlib.blake2b(text.encode(errors="backslashreplace"), digest_size=size).hexdigest()
+
+
+def _kind_of(value: Any) -> _Kind:
+    kind: Any = type(value)
+    return _kind_of_class(kind)
+
+
+@functools.lru_cache(_KINDS_MAX)
+def _kind_of_class(kind: type) -> _Kind:
+    """A program's own subclass of a list or a dict may have any behaviour, so it is an object."""
+    if issubclass(kind, _VALUES):
+        return "value"
+    if kind in (tuple, frozenset) or is_named_tuple(kind):
+        return "frozen"
+    if kind in (list, deque, bytearray):
+        return "sequence"
+    if kind is set:
+        return "set"
+    if kind in (dict, OrderedDict, defaultdict, Counter):
+        return "dict"
+    if is_model(kind) or dataclasses.is_dataclass(kind):
+        # With `eq=False`, a dataclass says that its identity matters. The context of an agent's tool has such a base.
+        has_identity = any(dataclasses.is_dataclass(one) and one.__eq__ is object.__eq__ for one in kind.__mro__)
+        return "object" if has_identity else "record"
+    is_opaque = issubclass(kind, tzinfo | range) or kind.__module__.partition(".")[0] in _OPAQUE_PACKAGES
+    return "opaque" if is_opaque else "object"
+
+
+def _is_plain(value: Any, seen: set[int]) -> bool:
+    kind = _kind_of(value)
+    if kind in ("value", "opaque") or id(value) in seen:
+        return True
+    if kind == "object":
+        return False
+    seen.add(id(value))
+    if kind == "record":
+        value = members_of(value)
+    parts = value.values() if isinstance(value, dict) else value
+    return _is_flat(parts) or all(_is_plain(part, seen) for part in parts)
+
+
+def _is_flat(parts: Iterable[Any]) -> bool:
+    return _ATOMS.issuperset(map(type, parts))
+
+
+def _field_names(record: Any) -> list[str]:
+    if is_model(type(record)):
+        return list(type(record).model_fields)
+    return [one.name for one in dataclasses.fields(record)] if dataclasses.is_dataclass(record) else []
+
+
+def _with_items(value: tuple[Any, ...], items: list[Any]) -> tuple[Any, ...]:
+    is_same = all(new is old for new, old in zip(items, value, strict=True))
+    return value if is_same else tuple.__new__(type(value), items)

@@ -1,0 +1,121 @@
+"""Stores what a step that is the tool of an agent writes to `ctx.context`, and repeats that in a replay.
+
+The Agents SDK tells tools to share their state in that way. The step gets the object itself, so that tools which run at
+the same time see each other's writes.
+"""
+
+import json
+import logging
+import sys
+import typing
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any, TypeAlias
+
+from .._decode import decode_whole
+from .._encode import encode
+from .._errors import SlctError
+from .plain_data import hash_of, members_of
+from .wire import Wire
+
+log = logging.getLogger("slct.worker")
+
+# The most characters of JSON that one step stores.
+WRITES_LENGTH_MAX = 64 * 1024
+
+Restored: TypeAlias = dict[tuple[int, str], str]
+"""The hashes of the fields that a replay has set, by the ID of their context and their name."""
+
+# The name of the only field of a context that is a list.
+_ITEMS = ""
+
+
+def _is_wrapper(value: object) -> bool:
+    """A program that has one has imported the Agents SDK already."""
+    return isinstance(value, getattr(sys.modules.get("agents"), "RunContextWrapper", ()))
+
+
+def context_in(arguments: Iterable[Any], step: str) -> "ToolContext | None":
+    contexts = (one.context for one in arguments if _is_wrapper(one))
+    return next((ToolContext(one, step) for one in contexts if one is not None), None)
+
+
+class ToolContext:
+    """The context of one call of a step."""
+
+    def __init__(self, context: Any, step: str) -> None:
+        self._context = context
+        self._step = step
+        self._at_call = self._hashes()
+        self._has_executed = False
+
+    def writes(self) -> Wire:
+        """The field of `ended` for an attempt that has returned."""
+        self._has_executed = True
+        try:
+            fields, hashes = self._fields(), self._hashes()
+            changed = [name for name in fields if hashes[name] != self._at_call.get(name)]
+            written = {name: self._write(name, fields[name]) for name in changed}
+            removed = [name for name in self._at_call if name not in fields]
+            text = json.dumps({"set": written, "removed": removed}, separators=(",", ":"))
+            if len(text) > WRITES_LENGTH_MAX:
+                raise ValueError(f"its changes have more than {WRITES_LENGTH_MAX} characters")
+        except Exception as error:
+            problem = "The step %s changes the context of its agent, and a replay loses that: %s"
+            log.warning(problem, self._step, error)
+            return {}
+        return {"Writes": text} if written or removed else {}
+
+    def restore(self, text: str, restored: Restored) -> None:
+        """A field that workflow code has changed since the call keeps that value, which may be the later one."""
+        if self._has_executed:
+            return
+        writes, hashes = json.loads(text), self._hashes()
+        for name, written in writes["set"].items():
+            key = id(self._context), name
+            if hashes.get(name) in (self._at_call.get(name), restored.get(key)):
+                value = self._read(name, written)
+                self._set(name, value)
+                restored[key] = hash_of(value, "")
+        for name in writes["removed"]:
+            if name in hashes:
+                (dict.pop if isinstance(self._context, dict) else object.__delattr__)(self._context, name)
+
+    def _fields(self) -> dict[str, Any]:
+        context = self._context
+        if isinstance(context, list):
+            return {_ITEMS: context}
+        fields = context if isinstance(context, dict) else members_of(context)
+        return {name: value for name, value in list(fields.items()) if isinstance(name, str)}
+
+    def _hashes(self) -> dict[str, str]:
+        return {name: hash_of(value, "") for name, value in self._fields().items()}
+
+    def _write(self, name: str, value: Any) -> Any:
+        path = f"context.{name}"
+        written = encode(list(value) if isinstance(value, set) else value, path)
+        if self._read(name, written) != value:
+            raise TypeError(f"{path} needs a type hint, because JSON does not keep its type")
+        return written
+
+    def _read(self, name: str, written: Any) -> Any:
+        hint = Any
+        with suppress(NameError, TypeError):
+            hint = typing.get_type_hints(type(self._context)).get(name, Any)
+        is_set = isinstance(self._fields().get(name), set)
+        if is_set:
+            hint = list[next(iter(typing.get_args(hint)), Any)]  # type: ignore[misc, assignment]
+        with suppress(SlctError):
+            written = decode_whole(written, hint, name)
+        return set(written) if is_set else written
+
+    def _set(self, name: str, value: Any) -> None:
+        """A collection is changed in place, because workflow code may have it in a variable too."""
+        old: Any = self._fields().get(name)
+        if type(value) in (list, dict, set) and type(old) is type(value):
+            old.clear()
+            (old.extend if isinstance(old, list) else old.update)(value)
+        elif isinstance(self._context, dict):
+            self._context[name] = value
+        else:
+            object.__setattr__(self._context, name, value)
