@@ -120,7 +120,9 @@ export function afterLostAttempt(
 function pauseMs(step: { readonly seed: string; readonly op: string }, failures: number, backoff: Backoff): number {
   const { firstMs = defaults.firstMs, maxMs = defaults.maxMs, factor = defaults.factor } = backoff;
   const chance = new Random(step.seed, `retry ${step.op} ${failures}`).next();
-  return Math.round(Math.min(firstMs * factor ** (failures - 1), maxMs, pauseMaxMs) * (1 - jitter * chance));
+  // After many failures the growth is Infinity, which must not meet a first pause of 0.
+  const growth = Math.min(factor ** (failures - 1), Number.MAX_VALUE);
+  return Math.round(Math.min(firstMs * growth, maxMs, pauseMaxMs) * (1 - jitter * chance));
 }
 
 export function died(is: string, attempt: number): WrittenError {

@@ -76,3 +76,9 @@ const capitalM = /^\s*[+-]?\s*(\d+(?:\.\d+)?)\s*M(?![a-zA-Z])(?!\s*[\d.]+\s*[mM]
 const calendarUnit = /\d\s*(mo|y)|^\s*p[^t]*m/i;
 const calendarAdvice =
   "Months and years have no fixed length: wait for a date, as with p.at, or give a schedule a cron expression";
+
+/** A duration for a message: a number gets its unit. */
+export function durationText(duration: number | string | undefined): string {
+  if (typeof duration !== "number") return String(duration);
+  return duration % 1000 === 0 ? `${duration / 1000} s` : `${duration} ms`;
+}

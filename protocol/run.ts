@@ -389,7 +389,15 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late;
+export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late & HostedCall;
+
+/** Of a step or a child that code in another program has called: see sdk/host/arguments.ts. */
+export interface HostedCall {
+  /** A hash of the arguments of the step, or of the large input of the child. */
+  readonly args?: string;
+  /** What the step has changed besides its result. Only the worker can read it. */
+  readonly writes?: string;
+}
 
 /** Of the last result of a step or a branch that is a case: see sdk/interpreter/event-order.ts. */
 export interface Late {
@@ -575,7 +583,7 @@ export interface FailedIteration {
 }
 
 /** A step that failed and will be tried again. */
-export interface StepRetry {
+export interface StepRetry extends Pick<HostedCall, "args"> {
   readonly is: string;
   /** Attempts that have failed so far. */
   readonly attempts: number;

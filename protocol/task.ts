@@ -14,7 +14,7 @@ import {
   afterLostAttempt,
   type TryNotes,
 } from "./attempts.js";
-import { parseDuration } from "./duration.js";
+import { durationText, parseDuration } from "./duration.js";
 import { endOf, endStatusOf } from "./end.js";
 import { factsOf, withFacts, readAs, readData, writeStepNotes } from "./format.js";
 import { labelOf, caseOps } from "./operation.js";
@@ -181,7 +181,7 @@ export function excessOf(
   if (!isOurs || atMs < deadlineOf(task, attempt)) return undefined;
   const { timeout, heartbeat } = task.input;
   const isLate = deadlineOf(task, attempt) === attempt.t + (msOf(timeout) ?? Infinity);
-  const message = `${task.is} ${isLate ? `took longer than ${timeout}` : `was silent for longer than ${heartbeat}`}`;
+  const message = `${task.is} ${isLate ? "took" : "was silent for"} longer than ${durationText(isLate ? timeout : heartbeat)}`;
   return {
     message,
     code: "timeout",

@@ -80,7 +80,10 @@ export function expireLease(txn: Txn, { state, token }: { readonly state: string
   abandonLease(txn, draft);
   draft.now.expiredLock = token;
   touch(draft, "state.released");
-  if (txn.has("callbackRetry")) noteFailure(txn, draft, "no put-back came before the lease ended");
+  const error = txn.has("leaseError")
+    ? "its worker did not answer before the lease ended"
+    : "no put-back came before the lease ended";
+  if (txn.has("callbackRetry")) noteFailure(txn, draft, error);
   if (draft.now.paused) return;
   if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
   else if (txn.has("callbackRetry") && draft.now.callback) {

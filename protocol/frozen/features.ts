@@ -213,6 +213,11 @@ export const features = {
     refusal: "A rest can be ended",
     without: "This applies only to `null`. `slct limit reset --hold` cannot end a hold.",
   },
+  leaseError: {
+    since: 4,
+    before: "off",
+    without: "The `LastError` after the end of a lease is `no put-back came before the lease ended`.",
+  },
   lateSpends: {
     since: 4,
     before: "refuse",

@@ -1,6 +1,7 @@
 /**
  * The process that runs one step of a flow: it calls the step's endpoint, within its limits.
  */
+import { durationText } from "../../protocol/duration.js";
 import type { Json } from "../../protocol/answers.js";
 import type { Case, Fired } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
@@ -119,5 +120,5 @@ function limit(p: ProcessContext, timeout: Endpoint["timeout"]) {
 
 function late(what: string, timeout: Endpoint["timeout"], maybeDone = false): Failure {
   const details = { Kind: "step", Details: null };
-  return new Failure(`${what} took longer than ${timeout}`, { code: "timeout", details, maybeDone });
+  return new Failure(`${what} took longer than ${durationText(timeout)}`, { code: "timeout", details, maybeDone });
 }

@@ -4,13 +4,17 @@
 import { readAs } from "../../protocol/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
-import { isOver, lastOp, newScope, type Scope } from "../interpreter/for-code.js";
+import { present } from "../../protocol/frozen/present.js";
+import { parseKey } from "../../protocol/large-values.js";
+import { isOver, lastOp, newScope, step, type Scope } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import type { Instance, OwnContext } from "../process/instance.js";
 import { loopDone, runLoop } from "../process/loop.js";
 import { causedBy, causesOf } from "../process/thrown.js";
 import { Failure, isSlctError } from "../values/errors.js";
+import { isKeptReference } from "../values/json.js";
 import { storedHeaders } from "../values/start.js";
+import { Arguments } from "./arguments.js";
 import { wrongName, type Branch, type Branches, type Operation } from "./branches.js";
 import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.js";
 import { bugAt, failureOf, wireErrorOf } from "./errors.js";
@@ -37,12 +41,15 @@ const numbers: Readonly<Record<NewOperation["Do"], number>> = {
   ...{ resolve: 1, cancel: 1, make: 1, close: 1, tell: 2, ask: 3 },
 };
 
+const inputHashLength = 8;
+
 export class Commands {
   readonly result: Promise<unknown>;
   readonly #main: OwnContext;
   readonly #instance: Instance;
   readonly #branches: Branches;
   readonly #outside: Outside;
+  readonly #arguments: Arguments;
   /** The functions that run in the worker: iterations and compensations by their keys, and the main one. */
   readonly #running = new Map<string, Settle>();
   /** The waits within a `tell` or an `ask`. */
@@ -57,6 +64,7 @@ export class Commands {
     this.#instance = main.instance;
     this.#branches = branches;
     this.#outside = outside;
+    this.#arguments = new Arguments(main.instance);
     this.result = this.#outcomeOf("").then(({ Value = null }) => Value);
   }
 
@@ -115,6 +123,7 @@ export class Commands {
     if (command.Do === "spawn") {
       const { ref, options } = startOf(command, this.#instance);
       const { id, result } = p.spawn(ref, Value, options);
+      this.#noteInput(command, branch.scope);
       operation.result = result;
       return { Value: id };
     }
@@ -155,19 +164,40 @@ export class Commands {
       .catch((error: unknown) => this.#outside.pause(error, Place));
   }
 
-  async #step({ Op, Name, Options }: Of<"step">, p: OwnContext, scope: Scope): Promise<Omit<Answer, "Op">> {
+  async #step(command: Of<"step">, p: OwnContext, scope: Scope): Promise<Omit<Answer, "Op">> {
+    const { Op, Name, Options, Args, Checkpoint, Place } = command;
+    const { run } = this.#instance;
     let notes: object | undefined;
-    const attempt = async (step: StepContext) => {
-      const ended = await this.#outside.attempt({ op: Op, entry }, step);
+    const attempt = async (context: StepContext) => {
+      const ended = await this.#outside.attempt({ op: Op, entry }, context);
       notes = ended.Notes;
+      if (open?.kind === "step" && ended.Writes !== undefined) open.call = { ...open.call, writes: ended.Writes };
       return fromWire(ended.Value);
     };
     const options = Object.defineProperty({ ...Options }, "notes", { get: () => notes && (() => notes) });
     const running = p.step(Name, attempt, options);
     const entry = lastOp(scope);
+    const open = run.open.get(entry);
+    if (Checkpoint) step(run, { kind: "checked" });
+    if (open?.kind === "step" && Args !== undefined) {
+      open.call = { args: Args };
+      this.#arguments.compare({ op: entry, is: open.is, args: Args, place: Place });
+    }
     const Value = await running;
+    const stored = run.journal.get(entry);
     // A TypeScript step can have returned what JSON cannot hold.
-    return readAs(this.#instance.run.journal.get(entry), "step")?.result?.lost === undefined ? { Value } : {};
+    return readAs(stored, "step")?.result?.lost === undefined ? { Value, Writes: stored?.writes } : {};
+  }
+
+  /** The journal has no fingerprint of a large input, because it never sees that value. The key of its reference has a hash. */
+  #noteInput({ Value, Place }: Placed, scope: Scope): void {
+    const { journal, unstored, postponed } = this.#instance.run;
+    const op = lastOp(scope);
+    const entry = journal.get(op) ?? postponed.get(op)?.entry;
+    if (entry === undefined) return;
+    const args = isKeptReference(Value) ? parseKey(Value.$slct)?.sha256.slice(0, inputHashLength) : undefined;
+    this.#arguments.compare({ op, is: entry.is, args: args ?? "small", place: Place });
+    if (unstored.effects.has(op) || postponed.has(op)) Object.assign(entry, present({ args }));
   }
 
   async #select({ Cases, Choice }: Of<"select">, p: OwnContext, operation: Operation): Promise<Omit<Answer, "Op">> {
@@ -195,6 +225,7 @@ export class Commands {
     try {
       operation.result = this.#contextOf(branch.scope).call(ref, command.Value ?? null, options);
       operation.child = resultOwner(operation.result.id);
+      this.#noteInput(command, branch.scope);
     } catch (error) {
       if (!isForCode(error)) throw error;
       operation.refusal = error;

@@ -14,10 +14,10 @@ import type { Answer, Event } from "./messages.js";
 export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;
   if (!("Op" in event)) return JSON.stringify({ ...event, At, Epoch });
-  const { Op, Branch, Case, Value, Headers, Closed, Error, Returned } = event;
+  const { Op, Branch, Case, Value, Headers, Closed, Error, Returned, Writes } = event;
   const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
   const outcome = { Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Returned, Error, Epoch };
-  return JSON.stringify(outcome);
+  return JSON.stringify(Object.assign(outcome, { Writes }));
 }
 
 /**
@@ -34,7 +34,8 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
     if (read.kind === "step" || read.kind === "loop") {
       const { result, error } = read;
       const Value = result?.lost === undefined ? result?.value : undefined;
-      yield `[${textOf({ Op: entry.op, Value, Error: error && wireErrorOf(readError(error)) }, turn)}]`;
+      const Error = error && wireErrorOf(readError(error));
+      yield `[${textOf({ Op: entry.op, Value, Error, Writes: entry.writes }, turn)}]`;
     } else if (read.kind === "wait" && read.refusal === undefined) {
       const outcome = outcomeOf(run.origin.id, entry, read);
       if (outcome === undefined) return;
@@ -43,6 +44,15 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
       yield `[${textOf(Object.assign(outcome, { Op, Case: read.case, Returned: entry.returned }), turn)}]`;
     }
   }
+}
+
+/** Whether a replay has an input that the code has refused, or has not seen yet. */
+export function isUnaccepted({ isReplay, data, registered, retries, loops, ended }: Run): boolean {
+  const operations = [...data.journal, ...(data.begun ?? [])].map(({ op }) => op);
+  const hasOpenWork = retries.size + loops.size + ended.size > 0 || [...registered.keys()].some(isOperation);
+  const failure = data.retried?.error;
+  const hasFailedLater = failure !== undefined && failure.code !== "invalid_value";
+  return isReplay && !operations.some(isOperation) && !hasOpenWork && !hasFailedLater;
 }
 
 function outcomeOf(id: string, { op, is }: JournalEntry, wait: WaitEntry): Omit<Answer, "Op"> | undefined {

@@ -13,7 +13,7 @@ import { Branches, type Branch } from "./branches.js";
 import { Commands } from "./commands.js";
 import { Dialogue, type Numbers } from "./dialogue.js";
 import { wireErrorOf } from "./errors.js";
-import { guessedTurns, textOf } from "./events.js";
+import { guessedTurns, isUnaccepted, textOf } from "./events.js";
 import type { Link } from "./link.js";
 import type { Command, Event } from "./messages.js";
 import { toWire, withOwnValue } from "./values.js";
@@ -70,6 +70,7 @@ export class Execution implements RemoteCode {
       Seed: secret(run.data.seed, "code", ""),
       Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
       ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
+      ...(isUnaccepted(run) && { Unaccepted: true as const }),
     };
     this.#emit({ Start }, this.#branches.main);
   }

@@ -84,6 +84,7 @@ export interface Ended {
   readonly Is: "ended";
   readonly Value?: Json;
   readonly Notes?: object;
+  readonly Writes?: string;
   readonly Error?: WireError;
   readonly Final?: boolean;
   readonly RetryAfter?: number;
@@ -100,7 +101,13 @@ export type Command = { readonly Place?: string; readonly Value?: Json } & (NewO
 
 /** These use the next number of their branch. */
 export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
-  | { readonly Do: "step"; readonly Name: string; readonly Options?: StepOptions }
+  | {
+      readonly Do: "step";
+      readonly Name: string;
+      readonly Options?: StepOptions;
+      readonly Args?: string;
+      readonly Checkpoint?: boolean;
+    }
   | { readonly Do: "select"; readonly Cases: readonly WireCase[]; readonly Choice?: "random" | "order" }
   | Start
   | { readonly Do: "branch" | "item" | "promise" | "loop" }
@@ -200,6 +207,8 @@ export interface RunStart {
   readonly Older: readonly { readonly Version: string; readonly In: string }[];
   /** Of a fork whose key has no time: the time for which a schedule has started its original. */
   readonly ScheduledAt?: number;
+  /** This is a replay, but nothing shows that the code has accepted the input. */
+  readonly Unaccepted?: true;
 }
 
 export interface Answer {
@@ -209,6 +218,7 @@ export interface Answer {
   readonly Value?: unknown;
   readonly Headers?: ProcessHeaders | undefined;
   readonly Closed?: true | undefined;
+  readonly Writes?: string | undefined;
   /** In a replay: a later `drop` has returned this value. */
   readonly Returned?: true | undefined;
   readonly Error?: WireError | undefined;

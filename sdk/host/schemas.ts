@@ -85,7 +85,10 @@ const wireCase = object(
 );
 
 const commands: Record<Command["Do"], SchemaObject> = {
-  step: object({ Op: name, Name: name }, { Options: object({}, stepOptions) }),
+  step: object(
+    { Op: name, Name: name },
+    { Options: object({}, stepOptions), Args: { ...name, maxLength: 64 }, Checkpoint: flag },
+  ),
   select: object({ Op: name, Cases: listOf(wireCase) }, { Choice: oneOf("random", "order") }),
   call: start,
   spawn: start,
@@ -118,7 +121,7 @@ const command = { ...union("Do", commands), properties: { Place: name } };
 
 const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   turns: object({ N: count, Turns: listOf(listOf(command), { minItems: 1 }) }),
-  ended: object({ N: count }, { Notes: record, Error: error, Final: flag, RetryAfter: ms }),
+  ended: object({ N: count }, { Notes: record, Writes: text, Error: error, Final: flag, RetryAfter: ms }),
   heartbeat: object({ N: count }),
   returned: object({ N: count }),
   publish: object({ N: count, Stream: text }, { Confirm: flag }),

@@ -35,7 +35,9 @@ export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
   const { origin, phase, main, stored, unstored } = run;
   if (isBuiltIn(origin.process) && !origin.process.task) return undefined;
   const { data, added } = withGiven(run, rescuedData(run, loss));
-  const hasWork = stored.data.journal.some((entry) => readAs(entry, "step", "loop", "effect"));
+  const { journal, retries = {}, loops = {}, begun = [] } = stored.data;
+  const hasOpenWork = Object.keys(retries).length + Object.keys(loops).length + begun.length > 0;
+  const hasWork = hasOpenWork || journal.some((entry) => readAs(entry, "step", "loop", "effect"));
   const isUnreplayed = phase.is === "broken" && phase.isInReplay && hasWork;
   const isCleaningUp = run.hasCleanedUp || main.thread.knowsOfEnd;
   const mayOwe = !origin.process.task && (run.hasDeferred || isUnreplayed || isCleaningUp);

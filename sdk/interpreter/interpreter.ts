@@ -54,6 +54,8 @@ export type Input =
   // ---- from the code
   /** A schema has accepted the input of the run, or the message that `op` has received. It may have changed it. */
   | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
+  /** Code in another program has checked a value, and another worker could come to another verdict. */
+  | { readonly kind: "checked" }
   /** The main function has thrown, or a thread that nobody awaits. */
   | { readonly kind: "threw"; readonly isMain: boolean; readonly message: string; readonly causes: readonly string[] }
   | { readonly kind: "ended"; readonly outcome: Completion }
@@ -92,6 +94,8 @@ export function step(run: Run, input: Input): void {
       return noteOwner(run, input.id, input.isForeign);
     case "accepted":
       return accepted(run, input.op, input.input);
+    case "checked":
+      return void (run.unstored.hasOther ||= !run.isReplay);
     case "threw":
       // What the function has left behind, for example in Promise.all, does not know what the function knew.
       if (input.isMain) run.main.thread.knowsOfEnd = false;

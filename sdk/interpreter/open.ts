@@ -4,7 +4,7 @@
  */
 import { resultOwner } from "../../protocol/frozen/names.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
-import type { LoopFrame } from "../../protocol/run.js";
+import type { HostedCall, LoopFrame } from "../../protocol/run.js";
 import type { Duration } from "../values/duration.js";
 import type { Thread } from "./cancellation.js";
 
@@ -41,6 +41,8 @@ export interface OpenStep extends Named {
   isExhausted: boolean;
   /** When the attempt that runs was due. */
   begunMs?: number | undefined;
+  /** A host sets it, for the entry of the step. */
+  call?: HostedCall;
 }
 
 /** How often a step is tried, and with which pauses. */

@@ -9,8 +9,9 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { readAs, errorOf, writeStepNotes } from "../../protocol/format.js";
+import { present } from "../../protocol/frozen/present.js";
 import { retrySelect } from "../../protocol/run.js";
-import type { JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from "../../protocol/run.js";
+import type { HostedCall, JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
@@ -132,7 +133,9 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
   if (!isAtMostOnce(step) || isCertain(result)) run.aborted.delete(op);
-  if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes) };
+  const call = callOf(run, step, span);
+  if ("value" in result)
+    return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call };
   const { thrown, error = writeError(thrown), details, next } = result;
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
   const after = afterAttempt(tried, run.retries.get(op), {
@@ -144,8 +147,8 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
     details,
     notes: failedNotes(run, op, span),
   });
-  if (after.kind === "failed") return { op, is, error: after.error, ...stepNotes(run, op, span) };
-  const retry = { ...after.retry, error: retryError(run, op, error) };
+  if (after.kind === "failed") return { op, is, error: after.error, ...stepNotes(run, op, span), ...call };
+  const retry = { ...after.retry, error: retryError(run, op, error), ...present({ args: call?.args }) };
   step.isExhausted = after.kind === "exhausted";
   step.begunMs = undefined;
   run.open.setState(step, "sleeping");
@@ -161,6 +164,12 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.clockMs) + time.After;
   run.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.turns, dueAt });
   return undefined;
+}
+
+/** Without a span the step has ended earlier, perhaps for other arguments. */
+function callOf({ ended }: Run, { op, call }: OpenStep, span: Span | undefined): HostedCall | undefined {
+  const earlier = span ? undefined : ended.get(op);
+  return earlier ? present({ args: earlier.args, writes: earlier.writes }) : call;
 }
 
 function pauses({ policy }: OpenStep): boolean {

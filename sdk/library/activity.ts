@@ -4,6 +4,7 @@
  * Each task is a process that is named after its queue and runs one step. So it has what every process has: a state to
  * look at, a result, cancellation, retries and `startAt`.
  */
+import { durationText } from "../../protocol/duration.js";
 import type { Json } from "../../protocol/answers.js";
 import { validateStored, type Checked, type StandardSchema } from "../values/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
@@ -251,7 +252,7 @@ function settled(p: ProcessContext, promise: Awaiting<Json>, { activity, timeout
     }
     if (event.tag === "beat") return event.ok ? event.value : said;
     const [kind, what] = event.tag === "silent" ? ["heartbeat", "was silent for"] : ["step", "took"];
-    const message = `${activity} ${what} longer than ${event.tag === "silent" ? heartbeat : timeout}`;
+    const message = `${activity} ${what} longer than ${durationText(event.tag === "silent" ? heartbeat : timeout)}`;
     throw new Failure(message, { code: "timeout", details: { Kind: kind ?? "", Details: said }, maybeDone: true });
   });
 }

@@ -14,6 +14,7 @@ import {
   type Effect,
   type Scope,
 } from "../interpreter/for-code.js";
+import { durationText } from "../../protocol/duration.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import * as cases from "../values/cases.js";
 import type { Case } from "../values/cases.js";
@@ -110,7 +111,7 @@ export function processes(scope: Scope, instance: Instance): Processes {
     ...cases.at(Math.max(deadlineStart(run, scope), retried?.at ?? 0) + durationMs(within)),
     read: () => {
       bind(run, id, undefined);
-      const message = `${name} gave no result within ${within}: does a worker serve it?`;
+      const message = `${name} gave no result within ${durationText(within)}: does a worker serve it?`;
       // A loop may run in the scope of the call by now.
       unlessClosed(() => close(newScope(op, scope.thread, scope), instance, cancelChannel(id), message));
       const details = { Kind: "call", Details: null };

@@ -22,6 +22,7 @@ import {
   type Cancellation,
   type Scope,
 } from "../interpreter/for-code.js";
+import { durationText } from "../../protocol/duration.js";
 import { readAs } from "../../protocol/format.js";
 import { labelOf } from "../../protocol/operation.js";
 import { startSelect } from "../../protocol/run.js";
@@ -121,7 +122,11 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       return begin("scope", part, async (p, own) => {
         const details = { Kind: "scope", Details: null };
         const late = () => {
-          const error = new Failure(`it took longer than ${timeout}`, { code: "timeout", details, maybeDone: true });
+          const error = new Failure(`it took longer than ${durationText(timeout)}`, {
+            code: "timeout",
+            details,
+            maybeDone: true,
+          });
           noteTimeout(run, own);
           instance.interrupt(part.begin(causedBy(error, `${own.path}.1`), true), error);
         };

@@ -11,6 +11,7 @@ import {
   type Span,
   type StepResult,
 } from "../interpreter/for-worker.js";
+import { durationText } from "../../protocol/duration.js";
 import type { Json } from "../../protocol/answers.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
@@ -172,7 +173,7 @@ class Limits {
       const set = (limit: Duration, kind: "step" | "heartbeat", what: string) =>
         after(durationMs(limit), () => {
           const details = { Kind: kind, Details: said() ?? null };
-          const error = new SlctError("timeout", `${step.is} ${what} longer than ${limit}`, { details });
+          const error = new SlctError("timeout", `${step.is} ${what} longer than ${durationText(limit)}`, { details });
           // Reject before the abort, so that an error that the step throws because of it does not count.
           reject(error);
           controller.abort(error);
