@@ -107,7 +107,7 @@ test("a state that its receiver accepts and does not put back says so, and is ca
   }
   expect(pauses).toEqual([1000, 2000, 4000]);
   expect(stateOf(engine)).toMatchObject({
-    lastError: "no put-back came before the lease ended",
+    lastError: "its worker did not answer before the lease ended",
     lastErrorAtMs: engine.nowMs - 60_000,
   });
 });
