@@ -375,8 +375,8 @@ export interface Probe {
   readonly asked: Map<string, Operation>;
   /** For each of them, the operation whose result began the turn in which the code asked for it. */
   readonly turns: Map<string, string>;
-  /** Where it has let the code throw, and whether the code has then asked for what the run has there. */
-  thrown?: { readonly op: string; readonly recorded: string | undefined; isPassed: boolean };
+  /** By operation: where it has let the code throw, and whether the code has then asked for what the run has there. */
+  readonly thrown: Map<string, { readonly recorded: string | undefined; isPassed: boolean }>;
   /** Entries of the journal that the code did not wait for. */
   readonly unasked: Set<string>;
   /** IDs of the processes that it has started, by operation. */
@@ -458,7 +458,14 @@ export function newRun(origin: Origin): Run {
 }
 
 function newProbe(): Probe {
-  return { asked: new Map(), turns: new Map(), unasked: new Set(), spawned: new Map(), older: new Map() };
+  return {
+    asked: new Map(),
+    turns: new Map(),
+    thrown: new Map(),
+    unasked: new Set(),
+    spawned: new Map(),
+    older: new Map(),
+  };
 }
 
 function withdrawLeft({ unstored, registered }: Run, left: Left): void {

@@ -2,9 +2,10 @@
  * A bug that passes through `finally` or `catch` pauses its run only after their steps. Corrected code does not ask for those steps
  * there, so they must leave the journal, as in a retry.
  *
- * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that differs. If the
+ * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that differs in each branch. If the
  * code then asks for exactly the recorded operations, and ends with that very error, they were the way out of the bug.
  */
+import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
 import { readAs } from "../../protocol/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { Operation } from "../../protocol/operation.js";
@@ -37,15 +38,24 @@ export function throwsInstead(
   const probe = run.probe as Probe;
   const { op, is, kind } = asked;
   const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
-  const { thrown } = probe;
-  if (thrown?.op === op && !thrown.isPassed)
-    thrown.isPassed = thrown.recorded === undefined ? isBranch : thrown.recorded === is;
-  const hidesBranch = !isBranch && thrown === undefined && !run.journal.get(op) && hasEntriesBelow(run, op);
-  const differs = thrown ? thrown.op === op && !thrown.isPassed : recorded !== undefined || hidesBranch;
-  if (!differs) return false;
-  probe.thrown ??= { op, recorded, isPassed: false };
+  const thrown = probe.thrown.get(op);
+  if (thrown) {
+    thrown.isPassed ||= thrown.recorded === undefined ? isBranch : thrown.recorded === is;
+    if (thrown.isPassed) return false;
+  } else {
+    const hidesBranch = !isBranch && !run.journal.get(op) && hasEntriesBelow(run, op);
+    const differs = recorded !== undefined || hidesBranch;
+    if (!differs || [...probe.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
+    probe.thrown.set(op, { recorded, isPassed: false });
+  }
   scope.count -= 1;
   return true;
+}
+
+/** Whether one error can pass the branches of both operations. Branches side by side may each have met the bug. */
+function isOnSameWay(one: string, other: string): boolean {
+  const prefixOf = (op: string) => op.slice(0, op.lastIndexOf(".") + 1);
+  return one.startsWith(prefixOf(other)) || other.startsWith(prefixOf(one));
 }
 
 function hasEntriesBelow({ journal, ended, registered }: Run, op: string): boolean {
@@ -72,10 +82,12 @@ export function withoutWayOut(
     turn: stored.turn + 1,
   };
   if (run.unreplayed && run.unreplayed.op !== cancelSelect) return undefined;
-  if (thrown) {
+  if (thrown.size > 0) {
     const asked = [...turns.keys()];
-    const first = asked.slice(asked.indexOf(thrown.op)).filter((op) => turns.get(op) === turns.get(thrown.op));
-    return thrown.isPassed && error.isOwn ? without(run, data, followersOf(turns, first)) : undefined;
+    const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));
+    const first = [...thrown.keys()].flatMap(askedWith);
+    const arePassed = [...thrown.values()].every(({ isPassed }) => isPassed);
+    return arePassed && error.isOwn ? without(run, data, followersOf(turns, first)) : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);
@@ -98,11 +110,19 @@ function followersOf(turns: Probe["turns"], first: readonly string[]): ReadonlyS
 }
 
 function without(run: Run, data: RunningData, ops: ReadonlySet<string>): RunningData {
-  const dropped = data.journal.filter(({ op }) => ops.has(op));
+  const { begun = [], ended = [] } = data;
+  const unfinished = begun.map(({ op, is }) => ({ op, is, did: true as const }));
+  const dropped = [...data.journal, ...ended, ...unfinished].filter(({ op }) => ops.has(op));
+  const steps = {
+    begun: begun.filter(({ op }) => !ops.has(op)),
+    ended: ended.filter(({ op }) => !ops.has(op)),
+    moreRetries: undefined,
+    ...packRetries(new Map([...unpackRetries(data)].filter(([op]) => !ops.has(op)))),
+  };
   const journal = data.journal.filter(({ op }) => !ops.has(op));
   const gaps = data.gaps && {
     ...data.gaps,
     at: data.journal.slice(0, data.gaps.at).filter(({ op }) => !ops.has(op)).length,
   };
-  return { ...withDropped(run, data, dropped), ...(gaps && { gaps }), journal, minRelease: "0.5" };
+  return { ...withDropped(run, data, dropped), ...(gaps && { gaps }), ...steps, journal, minRelease: "0.5" };
 }

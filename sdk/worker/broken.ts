@@ -107,7 +107,9 @@ function droppedText(names: readonly string[]): string {
 
 /** @returns the data without the way out of the bug, if the run has taken one */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
-  const steps = new Map((settings.data.ended ?? []).map(({ op, is }) => [op, { op, is }]));
+  // Another branch may still have been on its way out when the first one paused the run.
+  const { begun = [], ended = [] } = settings.data;
+  const steps = new Map([...begun, ...ended].map(({ op, is }) => [op, { op, is }]));
   const mayHaveBegun = { steps, next: [] };
   const runner = await Runner.open({ ...settings, mayHaveBegun, isProbe: true, findsWayOut: true });
   await settings.log.replay(async () => {
