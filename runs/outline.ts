@@ -189,7 +189,20 @@ function isSelectResult(entry: JournalEntry): boolean {
 }
 
 /** What a plan reads of an entry, besides its error and whether it has a value. */
-const plannedMembers = ["childTypes", "promises", "op", "is", "t", "ms", "child", "activity", "round", ...kindMembers];
+const plannedMembers = [
+  "childTypes",
+  "epoch",
+  "now",
+  "promises",
+  "op",
+  "is",
+  "t",
+  "ms",
+  "child",
+  "activity",
+  "round",
+  ...kindMembers,
+];
 
 function withoutValues(entry: JournalEntry, position: number): Outlined {
   const members = Object.entries(entry).filter(([name]) => plannedMembers.includes(name));

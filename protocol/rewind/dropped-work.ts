@@ -40,7 +40,13 @@ export function openSteps({ seen, data, open, way }: Rewind): OpenStep[] {
 export function mayHideStep(plan: Rewind): boolean {
   const { state, done } = plan.seen;
   const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
-  return hadWorker && openSteps(plan).length === 0;
+  return (hadWorker && openSteps(plan).length === 0) || mayHideAbortedStep(plan);
+}
+
+/** A worker up to 0.4 has kept nothing of the steps that the failure of a loop has aborted. It notes no `now` at the end of a loop. */
+function mayHideAbortedStep({ data, way }: Rewind): boolean {
+  const failed = data.journal.filter((entry) => readAs(entry, "loop")?.failedIteration);
+  return way === "repeat" && failed.some(({ now }) => now === undefined);
 }
 
 /**

@@ -51,6 +51,13 @@ function keysOf({ way }: Rewind): AgainOut["Keys"] {
   return way === "repeat" ? "new" : "same";
 }
 
+/** A reset or a fork may have kept a failed step from before its point. That step executes again with a key of the new epoch. */
+function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): boolean {
+  if (!retried?.keys || !readAs(entry, "step") || entry.epoch === retried.keys) return false;
+  // Workers up to 0.4 note no epoch.
+  return entry.epoch !== undefined || (entry.t ?? 0) <= retried.at;
+}
+
 function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
   const { seen, journal } = plan;
   const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
@@ -65,11 +72,12 @@ function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
     if (Kind === "call") return Status !== "completed" && !started.has(Child);
     return Kind === "step" || Kind === "spawn" || Kind === "loop" || sends.has(Op);
   };
+  const earlier = new Set(entries.flatMap((entry) => (isOfEarlierEpoch(plan, entry) ? entry.op : [])));
   return records.filter(isRepeated).map(({ Kind, Status, Child, ...own }) => {
     // As in the timeline, a call has the operation and the name of its start.
     const { Op, Name } = (Kind === "call" && starts.get(Child)) || own;
     const names = { ID: seen.state.ID, Op, Kind, ...(Name !== undefined && { Name }) };
-    return { ...names, Status, ...(Child && { Child }), Keys: keysOf(plan) };
+    return { ...names, Status, ...(Child && { Child }), Keys: earlier.has(Op) ? "new" : keysOf(plan) };
   });
 }
 

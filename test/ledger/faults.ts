@@ -244,4 +244,17 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main(charge({ seconds: 5 })),
     story: [{ do: "start" }, { do: "reset" }, { do: "terminate" }, { do: "fork" }],
   },
+  "a bug that passes the finally of two items cannot be resumed": {
+    broke: "run-stays-broken",
+    program: main(map(2, { kind: "bug", way: "finally" })),
+    story: [start],
+  },
+  "a dry run leaves out a step that a worker of 0.4.0 has aborted in a loop": {
+    broke: "charged-twice",
+    program: {
+      ...main({ kind: "loop", body: [{ kind: "go", body: [declined()], other: [charge()] }] }),
+      secondWorker: "0.4.0",
+    },
+    story: [{ do: "start" }, { do: "reset" }],
+  },
 };

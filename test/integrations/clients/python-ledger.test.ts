@@ -22,3 +22,13 @@ test.runIf(needs("python3.11")).for(seedsFrom(1, 60))("seed %i keeps all rules",
   const [rule] = (await trialOf(played, withPython)).verdict.keys();
   if (rule !== undefined) expect.fail(await explain(played, rule, withPython));
 });
+
+test.runIf(needs("python3.11"))("a dry run has the new key of a failed step that a reset has kept", async () => {
+  const body = [{ kind: "charge", fails: "loses its answer", once: true }, { kind: "charge" }] as const;
+  const program = { language: "python", main: { body: [{ kind: "all", body }] } } as const;
+  const story = [{ do: "start" }, { do: "reset", from: 2 }] as const;
+  const { history, verdict } = await trialOf({ seed: 1, program, story }, withPython);
+  const retry = history.all("verb").find(({ verb }) => verb === "retry");
+  expect(retry?.dryRun?.Again.map(({ Name, Keys }) => `${Name} ${Keys}`)).toEqual(["charge2 new", "charge3 same"]);
+  expect([...verdict.keys()]).toEqual([]);
+});

@@ -2,7 +2,7 @@
  * A dry run is a contract: it has the true keys, and all that the repair cancels, deletes or repeats in a fork.
  */
 import { isWorkflowName } from "../case.js";
-import { before, repeats, type Facts, type Rule } from "../facts.js";
+import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
 import { isOpen, isSameRun } from "../history.js";
 import { isWithin, nameOf } from "../paths.js";
 
@@ -19,6 +19,8 @@ function* keysUntrue(facts: Facts): Iterable<string> {
   for (const [first, second] of repeats(calls, ({ path }) => path)) {
     const [verb, ...others] = facts.verbsAt(first.path, first, second).filter(({ dryRun }) => dryRun !== undefined);
     if (verb === undefined || others.length > 0 || verb.verb === "fork") continue;
+    // An operator can retry a child that its caller has replaced. The dry run is then about the earlier child.
+    if (first.run !== second.run && verb.run.ID === second.run) continue;
     const keys = first.key === second.key ? "same" : "new";
     const listings = facts.listings(verb, first.path).filter(({ Kind }) => Kind === "step");
     if (listings.length > 0 && !listings.some(({ Keys }) => Keys === keys))
@@ -36,7 +38,9 @@ function* forkUnannounced(facts: Facts): Iterable<string> {
       const repeated = before(facts.all("charged"), verb).findLast(({ path }) => path === original);
       if (repeated === undefined) continue;
       // Work that an earlier repair has dropped is no longer a part of the original.
-      const earlier = facts.verbsAt(original, repeated, verb).filter((one) => one.verb !== "fork");
+      // A message that its object has taken can have its effect after the repair that has dropped it.
+      const since = repeated.kind === "credit" ? beginning : repeated;
+      const earlier = facts.verbsAt(original, since, verb).filter((one) => one.verb !== "fork");
       if ([...earlier, verb].some((one) => facts.announcesNewKey(one, original))) continue;
       const isLaterRepair = facts.verbsAt(copy, verb, charge).some((later) => isWithin(later.run.path, copy));
       if (!isLaterRepair) yield `${charge.path} repeats ${original}, but the dry run of the fork has not listed that`;
