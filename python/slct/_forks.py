@@ -15,6 +15,7 @@ from typing import Any
 from weakref import WeakSet
 
 _sockets: WeakSet[socket.socket] = WeakSet()
+_wake_ups: set[socket.socket] = set()
 _forking = threading.local()
 
 
@@ -41,6 +42,43 @@ def handling(signals: Sequence[signal.Signals], stop: Callable[[], None]) -> Ite
             signal.signal(one, previous)
 
 
+@contextmanager
+def counting(signals: Sequence[signal.Signals]) -> Iterator[Callable[[], int]]:
+    """Gives a function for any thread, which tells how many of these signals have come.
+
+    A handler does not run while a C extension blocks the main thread, but the byte for the wake-up is still written.
+    The count stays 0 if the program uses that wake-up itself.
+    """
+    if not signals or threading.current_thread() is not threading.main_thread():
+        yield lambda: 0
+        return
+    reader, writer = socket.socketpair()
+    count = 0
+
+    def read() -> int:
+        nonlocal count
+        with suppress(OSError):
+            count += sum(number in signals for number in reader.recv(4096))
+        return count
+
+    with reader, writer:
+        reader.setblocking(False)
+        writer.setblocking(False)
+        if (previous := signal.set_wakeup_fd(writer.fileno(), warn_on_full_buffer=False)) != -1:
+            signal.set_wakeup_fd(previous)
+        _wake_ups.add(writer)
+        try:
+            yield read
+        finally:
+            _end_wake_up(writer)
+
+
+def _end_wake_up(writer: socket.socket) -> None:
+    _wake_ups.discard(writer)
+    if (current := signal.set_wakeup_fd(-1)) != writer.fileno():
+        signal.set_wakeup_fd(current)
+
+
 def close_in_children(connection: socket.socket) -> None:
     _sockets.add(connection)
 
@@ -63,6 +101,8 @@ def _clean_child() -> None:
     for one in _handled():
         while isinstance(handler := signal.getsignal(one), _Handler):
             signal.signal(one, handler.previous)
+    for writer in list(_wake_ups):
+        _end_wake_up(writer)
     for connection in list(_sockets):
         with suppress(OSError):
             os.close(connection.detach())

@@ -16,6 +16,7 @@ from ._activity import RELEASED, Activity, Execution, Outcome, Runner, failed
 from ._errors import SlctError
 from ._forms import forms_in
 from ._large import Large, without_store
+from ._progress import Progress
 from ._queues import Requests
 from ._task import Task
 from ._transfers import Transfers
@@ -43,7 +44,11 @@ _LOST = frozenset({"lock_error", "not_found", "ended"})
 class Lease:
     """Only `_beat` is called from other threads than that of `_background`."""
 
-    def __init__(self, wire: dict[str, Any], requests: Requests, transport: Transport, transfers: Transfers) -> None:
+    def __init__(
+        self, wire: dict[str, Any], requests: Requests, transport: Transport, transfers: Transfers, progress: Progress
+    ) -> None:
+        self._progress = progress
+        self._needs_loop = False
         self._wire = wire
         self._requests = requests
         self._transport = transport
@@ -86,6 +91,7 @@ class Lease:
     def start(self, runner: Runner, activity: Activity) -> "asyncio.Future[Outcome]":
         """The future is done when the function has returned, which may be long after `hold`."""
         log.debug("Attempt %d of %s (%s) begins", self._task.attempt, self._task.activity, self._task.id)
+        self._needs_loop = activity.is_async
         self._ended = asyncio.create_task(self._perform(runner, activity))
         return self._ended
 
@@ -203,6 +209,10 @@ class Lease:
                 await asyncio.sleep(BEGIN_PAUSE)
                 with suppress(SlctError):
                     await self._send_heartbeat(self._lease_end - time.monotonic())
+                continue
+            if self._needs_loop and self._progress.is_stalled:
+                if self._progress.is_over_limit or time.monotonic() >= self._lease_end:
+                    return "the event loop is blocked"
                 continue
             if self._transfer is not None:
                 self._beat(None)

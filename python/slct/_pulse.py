@@ -6,6 +6,7 @@ fewer turns than one in an event loop. And the node takes the end of this connec
 
 import threading
 import time
+from collections.abc import Callable
 
 import httpx
 
@@ -20,14 +21,15 @@ PULSE_MAX = 0.8
 SILENCE_MAX = 3.5
 
 
-def send_pulses(transport: Transport, worker: str, until: threading.Event) -> None:
+def send_pulses(transport: Transport, worker: str, until: threading.Event, is_blocked: Callable[[], bool]) -> None:
+    """A worker that is blocked sends none, so that it loses its leases and does not look healthy."""
     nodes = Nodes(transport.nodes.in_order)
     headers = transport.headers() | {"slct-worker": worker}
     timeout = {"timeout": httpx.Timeout(PULSE_MAX).as_dict()}
     with httpx.HTTPTransport(verify=transport.settings.tls) as connection:
         while True:
             began = time.monotonic()
-            for endpoint in nodes.in_order:
+            for endpoint in () if is_blocked() else nodes.in_order:
                 url = f"{transport.settings.locate(endpoint)}/pulse"
                 if _is_heard(connection, httpx.Request("POST", url, headers=headers, extensions=timeout)):
                     break

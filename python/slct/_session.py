@@ -16,6 +16,7 @@ from ._activity import Activity, Runner
 from ._errors import SlctError
 from ._lease import CLEANUP_MAX, Lease
 from ._metrics import Metrics
+from ._progress import Progress
 from ._queues import POLL_TASKS_MAX, Requests, write_serves
 from ._transfers import Transfers
 from ._transport import Transport
@@ -45,6 +46,7 @@ class Session:
         transport: Transport,
         transfers: Transfers,
         runner: Runner,
+        progress: Progress,
         concurrency: int,
         definitions: Mapping[str, Sequence[dict[str, Any]]],
         metrics: Metrics | None,
@@ -58,6 +60,7 @@ class Session:
         self._transport = transport
         self._transfers = transfers
         self._runner = runner
+        self._progress = progress
         self._free = concurrency
         self._freed = asyncio.Event()
         self._turn = asyncio.Lock()
@@ -114,6 +117,7 @@ class Session:
                 while undeclared:
                     await self._transport.send(self._requests.declare(queue, undeclared[0]))
                     del undeclared[0]
+                await self._progress.until_moving()
                 if is_in_doubt:
                     await self._release_unknown(queue)
                 is_empty, is_in_doubt = await self._poll(queue, serves, waits=is_empty)
@@ -155,10 +159,10 @@ class Session:
         return len(answer.body) < most, answer.is_repeated
 
     def _begin(self, queue: str, task: dict[str, Any]) -> bool:
-        if self._free == 0 or self._stopping.is_set():
+        if self._free == 0 or self._stopping.is_set() or self._progress.is_stalled:
             return False
         self._free -= 1
-        lease = Lease(task, self._requests, self._transport, self._transfers)
+        lease = Lease(task, self._requests, self._transport, self._transfers, self._progress)
         ended = lease.start(self._runner, self._queues[queue][task["Activity"]])
         self._held[task["Lock"]] = lease, asyncio.create_task(self._hold(queue, task, lease, ended))
         return True

@@ -13,6 +13,7 @@ import signal
 import socket
 import threading
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from concurrent.futures import Future
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
@@ -22,9 +23,10 @@ from ._activity_limits import ActivityLimits
 from ._client import AsyncClient, Client
 from ._encode import encode
 from ._errors import SlctError
-from ._forks import handling
+from ._forks import counting, handling
 from ._interceptors import Hooks, Interceptor, around
 from ._metrics import metrics_in
+from ._progress import Progress
 from ._pulse import SILENCE_MAX, send_pulses
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, given, milliseconds, seconds
@@ -51,6 +53,8 @@ STARTUP_MAX = 5
 
 class Worker:
     """Executes workflows, activities, or both."""
+
+    _watches_loop = True
 
     def __init__(
         self,
@@ -86,7 +90,7 @@ class Worker:
             concurrency: How many activities run at once, over all queues.
             grace: How long steps and activities may continue after a stop.
             lease: How long a silent worker keeps its tasks, 1 to 3,600 s. It replaces the worker heartbeats. Set it if
-                a function holds the interpreter lock for seconds.
+                a function holds the interpreter lock for seconds, or blocks the event loop for more than 30 s.
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
             guard: What happens if workflow code reads the machine's clock or draws random numbers. "warn" logs the
                 line once. "pause" pauses the run, and makes workflow code several times slower.
@@ -123,6 +127,7 @@ class Worker:
         # What serves the activities and the workflows. It is None until the worker runs.
         self._parts: list[Session | Service] | None = None
         self._is_stopped = False
+        self._is_signalled = False
 
     def activity(
         self, queue: str, name: str | None = None, *, concurrency: Limits = None, rate: Limits = None
@@ -169,7 +174,7 @@ class Worker:
             raise RuntimeError("An event loop runs in this thread: use `await worker.run_async()`")
         # This comes first, or a child of `fork` would get the handler that `asyncio.run` sets for SIGINT.
         with handling(stop_on, self._on_signal):
-            asyncio.run(self._run_in_own_loop())
+            asyncio.run(self._run_in_own_loop(stop_on))
 
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
         """Runs the worker like `run`, but with its workflows and coroutines in the current event loop.
@@ -195,13 +200,22 @@ class Worker:
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
         requests = Requests(self._client._namespace, name, self._lease or LEASE)
         transfers = Transfers(transport, self._client._namespace)
+        progress = Progress(self._lease)
         parts: list[Session | Service] = (
-            [] if self._setup is None else [Service(self._setup, name, self._grace, transfers)]
+            [] if self._setup is None else [Service(self._setup, name, self._grace, transfers, progress)]
         )
         if self._queues:
             parts.append(
                 Session(
-                    self._queues, requests, transport, transfers, runner, self._concurrency, definitions, self._metrics
+                    self._queues,
+                    requests,
+                    transport,
+                    transfers,
+                    runner,
+                    progress,
+                    self._concurrency,
+                    definitions,
+                    self._metrics,
                 )
             )
         self._parts = parts
@@ -209,12 +223,18 @@ class Worker:
             return
         ended = threading.Event()
         if self._lease is None:
-            threading.Thread(target=self._send_pulses, args=(name, ended), name="slct-pulse", daemon=True).start()
+            pulses = functools.partial(self._send_pulses, name, ended, progress)
+            threading.Thread(target=pulses, name="slct-pulse", daemon=True).start()
         try:
-            with handling(stop_on, self._on_signal):
+            with handling(stop_on, self._on_signal), counting(stop_on) as count_signals:
                 workflows = [one for one, _ in self._setup.definitions.workflows] if self._setup else []
                 log.info("Worker %s serves %s", name, ", ".join(dict.fromkeys([*workflows, *self._queues])))
-                await self._until_stopped(asyncio.wrap_future(_background.submit(self._run_parts(parts))))
+                running = _background.submit(self._run_parts(parts))
+                watching = _background.submit(self._watch_loop(progress, count_signals, running))
+                try:
+                    await self._until_stopped(asyncio.wrap_future(running))
+                finally:
+                    watching.cancel()
         finally:
             ended.set()
             runner.close()
@@ -250,9 +270,9 @@ class Worker:
         for part in self._parts or ():
             _background.loop().call_soon_threadsafe(functools.partial(part.stop, at_once=at_once))
 
-    def _send_pulses(self, name: str, ended: threading.Event) -> None:
+    def _send_pulses(self, name: str, ended: threading.Event, progress: Progress) -> None:
         with around(self._hooks.request):
-            send_pulses(self._client._transport, name, ended)
+            send_pulses(self._client._transport, name, ended, lambda: progress.is_over_limit)
 
     async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
         """If the service refuses one part, the other one stops too."""
@@ -274,17 +294,40 @@ class Worker:
             if outcome is not None:
                 raise outcome
 
+    async def _watch_loop(self, progress: Progress, count_signals: Callable[[], int], running: "Future[None]") -> None:
+        """After a signal it ends the process if the event loop stays blocked, because `run` could never return."""
+        activities = [one for queue in self._queues.values() for one in queue.values()]
+        needs_loop = self._setup is not None or any(one.is_async for one in activities)
+        if not (needs_loop and self._watches_loop):
+            return
+
+        def stop_if_blocked() -> bool:
+            signals = max(count_signals(), self._is_signalled)
+            if signals == 0 or not progress.may_end_process:
+                return False
+            for part in self._parts or ():
+                part.stop(at_once=signals > 1 or progress.is_over_limit)
+            return running.done()
+
+        watching = asyncio.create_task(progress.watch())
+        try:
+            await progress.until(stop_if_blocked)
+            progress.end_process()
+        finally:
+            watching.cancel()
+
     async def _until_tried(self, serving: "asyncio.Task[None]") -> None:
         for part in self._parts or ():
             if isinstance(part, Service):
                 events = [serving, asyncio.wrap_future(part.has_tried)]
                 await asyncio.wait(events, timeout=STARTUP_MAX, return_when=asyncio.FIRST_COMPLETED)
 
-    async def _run_in_own_loop(self) -> None:
+    async def _run_in_own_loop(self, stop_on: Sequence[signal.Signals]) -> None:
         asyncio.get_running_loop().set_default_executor(DaemonExecutor())
-        await self.run_async()
+        await self.run_async(stop_on=stop_on)
 
     def _on_signal(self) -> None:
+        self._is_signalled = True
         self.stop(at_once=self._is_stopped)
 
     async def _until_stopped(self, running: "asyncio.Future[None]") -> None:

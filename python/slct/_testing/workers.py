@@ -25,6 +25,9 @@ END_MAX = 5
 class _Worker(Worker):
     """Tells when it serves, and ends without a further request."""
 
+    # A breakpoint blocks the event loop.
+    _watches_loop = False
+
     def __init__(self, client: Client, **options: Any) -> None:
         super().__init__(client, **options)
         self.full_name = ""

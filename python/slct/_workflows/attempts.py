@@ -185,6 +185,10 @@ class Attempts:
         self._is_idle = asyncio.Event()
 
     @property
+    def is_empty(self) -> bool:
+        return not (self._asked or self._unclaimed)
+
+    @property
     def ids(self) -> list[str]:
         return list(self._unclaimed)
 
@@ -203,6 +207,13 @@ class Attempts:
         else:
             # Its iteration or its execution has ended in the meantime.
             session.send(to_json({"Is": "ended", "N": n, **CANCELLED}))
+
+    def drop_unbegun(self) -> None:
+        """Forgets the attempts that wait for a blocked event loop. Another worker may have run them when it moves."""
+        for n, attempt in list(self._asked.items()):
+            if self._runner.is_queued(attempt.step):
+                self._cancel(attempt)
+                del self._asked[n]
 
     def take(self, message: Wire) -> None:
         """Takes `abort`, `stored` or `saved`."""

@@ -1,6 +1,7 @@
 """The executions of one session: answers `turns`, and keeps each answer within the size of a request."""
 
 import logging
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from .._errors import SlctError
@@ -67,12 +68,21 @@ def _is_large(command: Wire) -> bool:
     return isinstance(command.get("Value"), Large)
 
 
+def _is_json(command: Wire) -> bool:
+    try:
+        to_json(command)
+    except (TypeError, ValueError):
+        return False
+    return True
+
+
 def _write(commands: list[Wire], bytes_max: int) -> bytes | Wire:
     """The JSON of a turn, or the `bug` that replaces it."""
     try:
         written = to_json(commands)
     except (TypeError, ValueError) as error:
-        return write_bug(TypeError(f"A name or an option is no JSON: {error}"), commands[-1].get("Place"))
+        wrong = next(one for one in commands if not _is_json(one))
+        return write_bug(TypeError(f"A name or an option is no JSON: {error}"), wrong.get("Place"))
     if len(written) <= bytes_max:
         return written
     largest = max(commands, key=lambda one: len(to_json(one)))
@@ -85,7 +95,7 @@ def _write(commands: list[Wire], bytes_max: int) -> bytes | Wire:
 
 
 class Executions:
-    """One thread calls it, and no task may be running there. Only `step` is for any thread."""
+    """One thread calls it, and no task may be running there. Any thread may use `step` and `running`."""
 
     def __init__(
         self,
@@ -102,18 +112,23 @@ class Executions:
         self._all: dict[int, Turns] = {}
         # Those with a thread that the host may keep. The one that has waited longest comes first.
         self._threaded: dict[int, None] = {}
+        # The `N` of the message whose turns run now.
+        self.running: int | None = None
 
-    def take(self, message: Wire) -> list[bytes | Draft]:
-        """Takes `turns` or `forget`, and returns the messages for the host."""
+    def take(self, message: Wire, on_turn: Callable[[], object] = lambda: None) -> list[bytes | Draft]:
+        """Takes `turns` or `forget`, and returns the messages for the host. It calls `on_turn` after each turn."""
         run = message["Run"]
         if message["Is"] == "forget":
             self._forget(run)
             return []
+        self.running = message["N"]
         try:
-            answer = self._run(message)
+            answer = self._run(message, on_turn)
         except Exception as error:
             log.exception("A turn has failed outside of the workflow's code")
             answer = write_turns(message["N"], [to_json([write_bug(error)])])
+        finally:
+            self.running = None
         return [answer, *self._evict()]
 
     def step(self, run: int, op: str) -> tuple[Info, StepCall] | None:
@@ -131,7 +146,7 @@ class Executions:
         if (driver := self._all.pop(run, None)) is not None:
             driver.forget()
 
-    def _run(self, message: Wire) -> bytes | Draft:
+    def _run(self, message: Wire, on_turn: Callable[[], object]) -> bytes | Draft:
         driver = self._driver(message)
         driver.execution.is_replay = bool(message.get("Replay"))
         driver.execution.moved = message.get("Moved")
@@ -139,6 +154,7 @@ class Executions:
         size = 0
         for events in message["Turns"]:
             commands = driver.turn(events)
+            on_turn()
             if any(map(_is_large, commands)):
                 return Draft(message["N"], message["Run"], turns, commands, self._bytes_max - size)
             written = _write(commands, self._bytes_max - size)

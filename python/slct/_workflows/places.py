@@ -18,6 +18,10 @@ def here(otherwise: str | None = None) -> str | None:
     return _first(stack(), otherwise)
 
 
+def of_frames(innermost_first: Iterable[tuple[FrameType, int]]) -> str | None:
+    return _first(innermost_first, None)
+
+
 def of_error(error: BaseException) -> str | None:
     return _first(reversed(list(traceback.walk_tb(error.__traceback__))), None)
 

@@ -1,6 +1,7 @@
 """The workflows of a worker from its start to its stop: one session after another. It runs in `_background`.
 
-Workflow code and the coroutines of steps run in the event loop of the program. If that blocks, the session goes on.
+Workflow code and the coroutines of steps run in the event loop of the program. blockage.py has what follows if that
+is blocked.
 """
 
 import asyncio
@@ -19,9 +20,11 @@ from .._errors import SlctError
 from .._forms import to_json
 from .._interceptors import Hooks
 from .._metrics import Metrics
+from .._progress import Progress
 from .._settings import Settings
 from .._transfers import Transfers
 from .attempts import Attempts
+from .blockage import leave_when_blocked
 from .definitions import Definitions
 from .exchange import Exchange
 from .executions import Executions
@@ -67,7 +70,8 @@ class Setup:
 class Service:
     """Make it in the event loop of the program."""
 
-    def __init__(self, setup: Setup, worker: str, grace: float, transfers: Transfers) -> None:
+    def __init__(self, setup: Setup, worker: str, grace: float, transfers: Transfers, progress: Progress) -> None:
+        self._progress = progress
         self._setup = setup
         self._transfers = transfers
         self._worker = worker
@@ -95,7 +99,7 @@ class Service:
             self._io.loop.call_later(grace + RELEASES_MAX, self._is_over.set)
             if self._session is not None and self._session.has_opened:
                 self._send_stop(self._session)
-            elif at_once or not self._attempts.ids:
+            elif at_once or self._attempts.is_empty:
                 self._is_over.set()
 
     async def run(self) -> None:
@@ -108,6 +112,7 @@ class Service:
             with suppress(asyncio.CancelledError):
                 await serving
         finally:
+            self._attempts.detach_all()
             self._attempts.cancel_all()
             await self._attempts.until_ended(CLEANUP_MAX)
             self._runner.close()
@@ -118,6 +123,8 @@ class Service:
         while True:
             session, began = Session(hosts[first % len(hosts)], self._setup.settings, self._worker), time.monotonic()
             error = await self._hold(session)
+            is_blocked = self._progress.is_stalled
+            await self._detach()
             if is_refusal(error) and not self._has_opened:
                 raise error
             # Only a host can store what the attempts have done, so a worker that stops looks for one until its end.
@@ -129,7 +136,8 @@ class Service:
                 # The worker's runs wait for the next host, and no host has turned the worker away.
                 pause = PAUSE_FIRST
             first, failures = first + 1, failures + 1
-            self._log(error, session)
+            if not is_blocked:
+                self._log(error, session)
             if failures % len(hosts) == 0:
                 self._note_tried()
                 await asyncio.sleep(pause * random.uniform(0.5, 1))
@@ -143,15 +151,26 @@ class Service:
             self._program.post_soon(self._in_program, exchange, self._executions, message)
 
         exchange = Exchange(self._transfers, deliver, session.send)
+        take = functools.partial(self._take, session, exchange)
+        leave = functools.partial(leave_when_blocked, session, self._progress, self._running_turns)
         try:
-            return await session.run(self._declaration | resumed, functools.partial(self._take, session, exchange))
+            return await session.run(self._declaration | resumed, take, leave)
         finally:
             exchange.close()
             self._reports.closed(has_failed=self._grace_end is None)
-            self._attempts.detach_all()
             if self._executions is not None:
                 self._program.post(self._executions.forget_all)
             self._session = self._executions = None
+
+    async def _detach(self) -> None:
+        """A blocked worker opens no session, so the time in which a host must ask for its attempts begins later."""
+        if self._progress.is_stalled:
+            self._attempts.drop_unbegun()
+            await self._progress.until_moving()
+        self._attempts.detach_all()
+
+    def _running_turns(self) -> int | None:
+        return None if self._executions is None else self._executions.running
 
     def _take(self, session: Session, exchange: Exchange, message: Wire) -> None:
         kind, executions = message["Is"], self._executions
@@ -170,8 +189,9 @@ class Service:
             self._reports.take(message)
 
     def _in_program(self, exchange: Exchange, executions: Executions, message: Wire) -> None:
+        self._progress.note()
         if executions is self._executions:
-            for answer in executions.take(message):
+            for answer in executions.take(message, self._progress.note):
                 self._io.post_soon(exchange.answer, answer)
 
     def _on_open(self, session: Session) -> None:

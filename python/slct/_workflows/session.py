@@ -6,7 +6,7 @@ import json
 import logging
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import NoReturn
 from urllib.parse import quote
 
@@ -57,14 +57,24 @@ class Session:
         self._outbox.append(message)
         self._is_due.set()
 
-    async def run(self, declaration: Wire, on_message: Callable[[Wire], object]) -> SlctError:
-        """Returns why the session has ended, or could not begin. After `stop` the code is `stopped`."""
+    async def run(
+        self,
+        declaration: Wire,
+        on_message: Callable[[Wire], object],
+        until: Callable[[], Awaitable[None]] | None = None,
+    ) -> SlctError:
+        """Returns why the session has ended, or could not begin. After `stop` the code is `stopped`.
+
+        The worker leaves the session if `until` raises an SlctError.
+        """
         self._on_message = on_message
         tasks: list[asyncio.Future[None]] = []
         try:
             await self._lines.open()
             lines = self._lines.post(b"/session", to_json(declaration), self._read)
             tasks = [lines, asyncio.ensure_future(self._send_all()), asyncio.ensure_future(self._watch())]
+            if until is not None:
+                tasks.append(asyncio.ensure_future(until()))
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             if tasks[1] in done:
                 # A host that refuses a request may be about to say why it ends the session.

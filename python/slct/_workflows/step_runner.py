@@ -46,6 +46,8 @@ class StepRunner:
         self._context = contextvars.copy_context()
         self._threads = Threads("slct-step")
         self._tasks: dict[StepContext, asyncio.Task[Wire]] = {}
+        # The coroutines that wait for their first turn in the event loop.
+        self._queued: set[StepContext] = set()
 
     def start(self, call: StepCall, step: StepContext, on_end: Callable[[Wire], object]) -> None:
         """`on_end` gets the fields of `ended`, in the thread of the I/O. That thread also calls this method."""
@@ -59,6 +61,7 @@ class StepRunner:
         context = self._context.copy()
         context.run(current_attempt.set, step)
         if definition.is_async if fake is None else is_async(fake):
+            self._queued.add(step)
             self._program.post_soon(context.run, self._begin, code, definition, step, on_end)
         else:
             job = functools.partial(self._in_thread, code, definition, step, on_end)
@@ -69,6 +72,9 @@ class StepRunner:
         if not step.cancelled:
             step._cancelled.set()
             self._program.post(lambda: step in self._tasks and self._tasks[step].cancel())
+
+    def is_queued(self, step: StepContext) -> bool:
+        return step in self._queued
 
     def close(self) -> None:
         self._threads.close()
@@ -101,6 +107,9 @@ class StepRunner:
         on_end: Callable[[Wire], object],
     ) -> None:
         async def run() -> Wire:
+            self._queued.discard(step)
+            if step.cancelled:
+                return CANCELLED
             # A task that raises SystemExit would end the event loop.
             try:
                 return _returned(await code(), definition, step)
@@ -109,12 +118,11 @@ class StepRunner:
 
         def end(task: "asyncio.Task[Wire]") -> None:
             del self._tasks[step]
+            self._queued.discard(step)
             self._io.post_soon(on_end, CANCELLED if task.cancelled() else task.result())
 
         task = self._tasks[step] = self._program.loop.create_task(run())
         task.add_done_callback(end)
-        if step.cancelled:
-            task.cancel()
 
 
 def _returned(value: object, definition: Definition, step: StepContext) -> Wire:
