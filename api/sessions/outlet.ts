@@ -14,7 +14,7 @@ export class ResponseOutlet implements Outlet {
   readonly #headers: OutgoingHttpHeaders;
   #isClosed: boolean;
   #cutOff: NodeJS.Timeout | undefined;
-  #onFlushed: (() => void) | undefined;
+  readonly #unflushed = new Set<() => void>();
 
   constructor(res: ServerResponse, headers: OutgoingHttpHeaders) {
     this.#res = res;
@@ -26,7 +26,7 @@ export class ResponseOutlet implements Outlet {
         this.#isClosed = true;
         clearTimeout(this.#cutOff);
         // Node does not call back for a write to a connection that it has lost.
-        this.#onFlushed?.();
+        for (const onFlushed of this.#unflushed) onFlushed();
         resolve();
       });
     });
@@ -35,8 +35,11 @@ export class ResponseOutlet implements Outlet {
   write(lines: Uint8Array | string): Promise<void> {
     if (!this.#begin()) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#onFlushed = resolve;
-      this.#res.write(lines, () => resolve());
+      this.#unflushed.add(resolve);
+      this.#res.write(lines, () => {
+        this.#unflushed.delete(resolve);
+        resolve();
+      });
     });
   }
 

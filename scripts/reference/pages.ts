@@ -1,9 +1,12 @@
 /**
  * The generated reference of the SDK. test/check/reference.test.ts compares it with docs/reference/, or writes it there.
  */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { clientPage } from "./client-page.js";
 import { Declarations } from "./declarations.js";
 import { errorsPage } from "./errors-page.js";
+import { withSessionsSchema } from "./sessions-schema.js";
 import { workerPage } from "./worker-page.js";
 import { workflowsPage } from "./workflows-page.js";
 
@@ -15,5 +18,6 @@ export function referencePages(root: string): Readonly<Record<string, string>> {
     "docs/reference/workflows.md": workflowsPage(declarations),
     "docs/reference/worker.md": workerPage(declarations),
     "docs/reference/errors.md": errorsPage(declarations),
+    "docs/api/sessions.md": withSessionsSchema(readFileSync(join(root, "docs/api/sessions.md"), "utf8")),
   };
 }

@@ -211,11 +211,15 @@ function isReached({ Status, Version }: StateOut, { until = Status, after = -1 }
   return isWanted && Version > after;
 }
 
-/** The entries as they are stored. Undefined if some were dropped since the state was read. */
+/**
+ * The entries as they are stored. Undefined if some were dropped since the state was read.
+ * @param onPage is awaited before the next page is read
+ */
 export async function readJournal(
   requester: Requester,
   state: JournalHead,
   options: CallOptions,
+  onPage?: (entries: readonly Json[]) => Promise<void>,
 ): Promise<readonly Json[] | undefined> {
   const service: JournalService = {
     request: ({ method, path, query = {} }) => requester.call(method, path, options, { query }),
@@ -223,7 +227,10 @@ export async function readJournal(
   };
   const entries: unknown[] = [];
   try {
-    for await (const page of journalPages(service, state)) entries.push(...page);
+    for await (const page of journalPages(service, state)) {
+      entries.push(...page);
+      if (onPage) await onPage(page as unknown as readonly Json[]);
+    }
   } catch (error) {
     return unless("version_mismatch")(error);
   }

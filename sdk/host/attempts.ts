@@ -10,7 +10,7 @@ import type { StepContext } from "../process/context.js";
 import { Failure, remoteError, writeError } from "../values/errors.js";
 import { failureOf, writtenErrorOf } from "./errors.js";
 import type { Link } from "./link.js";
-import type { AttemptMessage, Ended } from "./messages.js";
+import type { AttemptMessage, Ended, Refused } from "./messages.js";
 import { wrong } from "./schemas.js";
 import { fromWire } from "./values.js";
 import { weightOf } from "./weight.js";
@@ -36,6 +36,8 @@ export interface Order {
   /** The names that the worker and the journal have for the step. */
   readonly op: string;
   readonly entry: string;
+  /** The line of the user's code that has called the step. */
+  readonly place?: string | undefined;
 }
 
 /** See sdk/worker/attempt.ts. */
@@ -67,11 +69,18 @@ export class Attempts {
   /** @returns the message with the result. @throws the error of the attempt */
   async run(order: Order, step: StepContext): Promise<Ended> {
     const { signal } = step;
-    const stream = new Publications(step, (change) => (this.weight += change));
+    const stream = new Publications(step, order.place, (change) => (this.weight += change));
     let n = 0;
     const abort = () => this.#link.send({ Is: "abort", N: n });
     const ended = await new Promise<Ended>((resolve, fail) => {
-      const take = (message: AttemptMessage) => {
+      const refuse = ({ kind, problem }: Refused) => {
+        const message = `The host refuses \`${kind}\` of the step: ${problem}`;
+        stream.refuse({ message }, kind === "ended" ? undefined : abort);
+        if (kind === "ended") resolve({ Is: "ended" });
+        return kind === "ended";
+      };
+      const take = (message: AttemptMessage | Refused) => {
+        if (message.Is === "refused") return refuse(message);
         if (message.Is === "ended") resolve(message);
         else if (message.Is === "heartbeat") step.heartbeat(message.Value);
         else if (message.Is === "returned") (step as HostedStep).endLimits();
@@ -141,13 +150,25 @@ class Publications {
   /** Resolves when all values so far are passed on, with the error if one of them was refused. */
   done: Promise<Failure | undefined> = Promise.resolve(undefined);
   readonly #step: StepContext;
+  readonly #place: string | undefined;
   readonly #onWeight: (change: number) => void;
   #waiting = 0;
   #refusal: Failure | undefined;
 
-  constructor(step: StepContext, onWeight: (change: number) => void) {
+  constructor(step: StepContext, place: string | undefined, onWeight: (change: number) => void) {
+    this.#place = place;
     this.#step = step;
     this.#onWeight = onWeight;
+  }
+
+  /** Fails the attempt with this error, unless an earlier one has done so. Another attempt would meet it again. */
+  refuse(error: unknown, onFirst: (() => void) | undefined): void {
+    if (this.#refusal !== undefined) return;
+    const { message, code = "bad_request" } = writeError(error);
+    const place = this.#place === undefined ? "" : ` (${this.#place})`;
+    this.#refusal = new Failure(message + place, { code, maybeDone: true });
+    this.done = this.done.then(() => this.#refusal);
+    onFirst?.();
   }
 
   add(
@@ -156,11 +177,7 @@ class Publications {
   ): void {
     const text = JSON.stringify(Value);
     const [length, weight] = [text.length, weightOf(text) + valueWeight];
-    const refuse = (error: unknown) => {
-      const { message, code = "bad_request" } = writeError(error);
-      if (this.#refusal === undefined) onRefused();
-      this.#refusal ??= new Failure(message, { code, maybeDone: true });
-    };
+    const refuse = (error: unknown) => this.refuse(error, onRefused);
     if (this.#waiting + length > waitingLengthMax) {
       const message = `more than ${waitingLengthMax} characters of published values wait: await publish at times`;
       refuse({ message, code: "too_large" });

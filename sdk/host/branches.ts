@@ -26,6 +26,8 @@ export interface Branch {
 export interface Operation {
   /** Until it is answered: the names in the journal at which it may wait. */
   waits?: readonly string[] | undefined;
+  /** The line of the user's code that has asked for it. */
+  readonly place?: string | undefined;
   /** What a `Result` case selects. */
   result?: Awaiting<unknown>;
   /** In its place: why the child was not started. */

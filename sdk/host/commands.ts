@@ -142,7 +142,7 @@ export class Commands {
     const { Op, Do, Place } = command;
     const { scope } = branch;
     const waits = Array.from({ length: numbers[Do] }, (_, at) => lastOp({ ...scope, count: scope.count + at + 1 }));
-    const operation: Operation = { waits };
+    const operation: Operation = { waits, place: Place };
     const hidden = waits.slice(1);
     for (const entry of hidden) this.#hidden.add(entry);
     (branch.operations ??= new Map()).set(Op, operation);
@@ -157,7 +157,9 @@ export class Commands {
       if (isOver(this.#instance.run)) return;
       if (!isForCode(error)) throw error;
       operation.causes = causesOf(error);
-      answer({ Error: wireErrorOf(error) });
+      // The host has refused the command, so no frame of the worker leads to it.
+      const frames = Place !== undefined && !(error instanceof Failure) && { Frames: [`${Do} (${Place})`] };
+      answer({ Error: { ...frames, ...wireErrorOf(error) } });
     };
     (async () => run(this.#contextOf(scope), operation))()
       .then(answer, fail)

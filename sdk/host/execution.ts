@@ -14,15 +14,17 @@ import { Commands } from "./commands.js";
 import { Dialogue, type Numbers } from "./dialogue.js";
 import { wireErrorOf } from "./errors.js";
 import { guessedTurns, isUnaccepted, textOf } from "./events.js";
+import type { Journals } from "./journals.js";
 import type { Link } from "./link.js";
 import type { Command, Event } from "./messages.js";
 import { toWire, withOwnValue } from "./values.js";
-import { weightOf } from "./weight.js";
+import { tooLarge, weightOf } from "./weight.js";
 
 /** What the executions of a session share. */
 export interface Surroundings {
   readonly link: Link;
   readonly attempts: Attempts;
+  readonly journals: Journals;
   /** The most that one execution may hold, as characters of JSON. */
   readonly weightMax: number;
   numbersFor(execution: Execution): Numbers;
@@ -46,6 +48,8 @@ export class Execution implements RemoteCode {
   /** Of the current turn, as JSON. */
   #events: string[] = [];
   #weight = 0;
+  /** The weight of its journal that the replay has not counted yet. */
+  #unreplayed: number;
   #isClosed = false;
 
   constructor(p: OwnContext, input: unknown, surroundings: Surroundings) {
@@ -55,11 +59,16 @@ export class Execution implements RemoteCode {
     this.id = p.info.id;
     this.#instance = instance;
     this.#surroundings = surroundings;
+    this.#unreplayed = surroundings.journals.takeWeight(this.id);
+    surroundings.onWeight(this.#unreplayed);
     this.#branches = new Branches(run.main, (change) => this.#weigh(change));
     this.#dialogue = new Dialogue(link, surroundings.numbersFor(this));
     this.#commands = new Commands(p, this.#branches, {
       emit: (event, branch) => this.#emit(event, branch),
-      attempt: (names, step) => attempts.run({ run, number: this.#dialogue.number, ...names }, step),
+      attempt: (names, step) => {
+        const { place } = this.#branches.operation(names.op) ?? {};
+        return attempts.run({ run, number: this.#dialogue.number, place, ...names }, step);
+      },
       pause: (error, place) => this.#pause(error, place),
     });
     this.result = this.#commands.result;
@@ -84,12 +93,14 @@ export class Execution implements RemoteCode {
   }
 
   stored(): void {
+    this.#discount(Infinity);
     this.#branches.stored();
     this.#surroundings.attempts.stored(this.#instance.run);
   }
 
   closed(): void {
     if (this.#isClosed) return;
+    this.#discount(Infinity);
     this.#weigh(-this.#weight);
     this.#isClosed = true;
     this.#surroundings.attempts.closed(this.id);
@@ -98,8 +109,16 @@ export class Execution implements RemoteCode {
 
   #weigh(change: number): void {
     if (this.#isClosed) return;
+    if (change > 0) this.#discount(change);
     this.#weight += change;
     this.#surroundings.onWeight(change);
+  }
+
+  /** So much of the journal no longer counts in advance. */
+  #discount(weight: number): void {
+    const counted = Math.min(weight, this.#unreplayed);
+    this.#unreplayed -= counted;
+    this.#surroundings.onWeight(-counted);
   }
 
   /** Must be called in a turn. The worker gets all events of a turn together, when that is over. */
@@ -143,9 +162,4 @@ export class Execution implements RemoteCode {
     const message = `${writeError(error).message}${place === undefined ? "" : ` (${place})`}`;
     turns.break(new SlctError(isSlctError(error, "too_large") ? "too_large" : "bug", message));
   }
-}
-
-function tooLarge(id: string, weightMax: number): SlctError {
-  const size = `run ${id} needs more than the ${Math.floor(weightMax / 2 ** 20)} MiB that a host keeps for one run`;
-  return new SlctError("too_large", `${size}. Use a loop or children, or give the host more memory`);
 }

@@ -8,7 +8,7 @@ import type { AnyProcess } from "../process/definition.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
 import type { Caller, Connect } from "./connect.js";
 import type { Outlet } from "./link.js";
-import { readHello, readMessages } from "./schemas.js";
+import { readHello, readMessages } from "./reading.js";
 import { endOf, Session, type End } from "./session.js";
 import { weightOf } from "./weight.js";
 

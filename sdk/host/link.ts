@@ -2,7 +2,7 @@
  * The connection to one worker: writes lines to it, pairs its answers with their questions, and notices when it is silent.
  */
 import { SlctError } from "../values/errors.js";
-import type { HostMessage, WorkerMessage } from "./messages.js";
+import type { HostMessage, Refused, WorkerMessage } from "./messages.js";
 import { wrong } from "./schemas.js";
 
 /** The response of a session. */
@@ -12,9 +12,11 @@ export interface Outlet {
   end(): void;
 }
 
+type Reply = Extract<WorkerMessage, { N: number }> | Refused;
+
 export interface Question {
   /** Gets each message with the number of the question. @returns true if it is the last one. @throws SlctError for a wrong one */
-  take(message: Extract<WorkerMessage, { N: number }>): boolean;
+  take(message: Reply): boolean;
   /** The session has ended. */
   fail(error: SlctError): void;
 }
@@ -35,6 +37,7 @@ export class Link {
   readonly #options: LinkOptions;
   readonly #questions = new Map<number, Question>();
   #unsent: string[] = [];
+  #onHeard: (() => void)[] = [];
   #phase: "new" | "idle" | "writing" = "new";
   #closedBy: SlctError | undefined;
   #count = 0;
@@ -79,13 +82,20 @@ export class Link {
   /** A request of the worker has arrived. */
   heard(): void {
     this.#silent.answers = 0;
+    for (const resolve of this.#onHeard.splice(0)) resolve();
+  }
+
+  /** Resolves with the next request of the worker. It resolves at once if no question is open, because then none has to come. */
+  async untilHeard(): Promise<void> {
+    if (this.#questions.size > 0) await new Promise<void>((resolve) => this.#onHeard.push(resolve));
   }
 
   /** @throws SlctError `bad_request` */
-  take(message: Extract<WorkerMessage, { N: number }>): void {
+  take(message: Reply): void {
     const question = this.#questions.get(message.N);
+    const kind = message.Is === "refused" ? message.kind : message.Is;
     // A thread of a step may still report when its end is on the way.
-    const mayBeLate = (message.Is === "heartbeat" || message.Is === "publish") && message.N <= this.#count;
+    const mayBeLate = (kind === "heartbeat" || kind === "publish") && message.N <= this.#count;
     if (question === undefined && !mayBeLate) throw wrong(`question ${message.N} is not open`);
     if (question?.take(message)) this.#questions.delete(message.N);
   }

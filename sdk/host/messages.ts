@@ -80,6 +80,14 @@ export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
   | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean }
 );
 
+/** Stands for a message of an attempt that does not fit its schema. */
+export interface Refused {
+  readonly Is: "refused";
+  readonly N: number;
+  readonly kind: AttemptMessage["Is"];
+  readonly problem: string;
+}
+
 export interface Ended {
   readonly Is: "ended";
   readonly Value?: Json;

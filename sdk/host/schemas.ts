@@ -1,9 +1,9 @@
 /**
- * Reads the bodies that a worker sends. A field that is null counts as missing, unless null is one of its values.
+ * The schemas of what a worker sends. reading.ts checks each body with them, and docs/api/sessions.md lists them.
  */
-import { Ajv, type SchemaObject, type ValidateFunction } from "ajv";
+import type { SchemaObject } from "ajv";
 import { SlctError } from "../values/errors.js";
-import type { Command, Hello, WorkerMessage } from "./messages.js";
+import type { Command, WorkerMessage } from "./messages.js";
 
 type Fields = Readonly<Record<string, SchemaObject>>;
 
@@ -13,24 +13,24 @@ const declaredMax = 500;
 const concurrencyMax = 10_000;
 const leaseMs = { minimum: 1000, maximum: 3_600_000 };
 /** As in the rest of the API. Code that copies or checks a value uses the stack for each level. */
-const levelsMax = 64;
+export const levelsMax = 64;
 
-const name = { type: "string", minLength: 1, maxLength: 1024 };
-const text = { type: "string" };
-const flag = { type: "boolean" };
-const whole = { type: "integer" };
-const count = { type: "integer", minimum: 0 };
-const ms = { type: "number", minimum: 0 };
-const record = { type: "object" };
-const texts = { type: "object", additionalProperties: text };
-const listOf = (items: SchemaObject, more: SchemaObject = {}) => ({ type: "array", items, ...more });
-const oneOf = (...values: readonly unknown[]) => ({ enum: values });
+export const name = { type: "string", minLength: 1, maxLength: 1024 };
+export const text = { type: "string" };
+export const flag = { type: "boolean" };
+export const whole = { type: "integer" };
+export const count = { type: "integer", minimum: 0 };
+export const ms = { type: "number", minimum: 0 };
+export const record = { type: "object" };
+export const texts = { type: "object", additionalProperties: text };
+export const listOf = (items: SchemaObject, more: SchemaObject = {}) => ({ type: "array", items, ...more });
+export const oneOf = (...values: readonly unknown[]) => ({ enum: values });
 
-function object(required: Fields, optional: Fields = {}): SchemaObject {
+export function object(required: Fields, optional: Fields = {}): SchemaObject {
   return { type: "object", required: Object.keys(required), properties: { ...required, ...optional } };
 }
 
-function union(tag: string, kinds: Fields): SchemaObject {
+export function union(tag: string, kinds: Fields): SchemaObject {
   const tagged = ([value, one]: [string, SchemaObject]) => ({
     ...one,
     properties: { ...(one["properties"] as Fields), [tag]: { const: value } },
@@ -44,8 +44,8 @@ function union(tag: string, kinds: Fields): SchemaObject {
 }
 
 const trace = { Class: text, Frames: listOf(text) };
-const error = { $ref: "error" };
-const errorSchema = object({ Message: text }, { Code: text, ...trace, Cause: error, MaybeDone: flag });
+export const error = { $ref: "error" };
+export const errorSchema = object({ Message: text }, { Code: text, ...trace, Cause: error, MaybeDone: flag });
 const outcome = { Error: error, Causes: listOf(text) };
 
 const factor = { type: "number", minimum: 1 };
@@ -117,7 +117,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   end: object({}, outcome),
   bug: object({ Message: text }, { ...trace, Cause: error }),
 };
-const command = { ...union("Do", commands), properties: { Place: name } };
+export const command = { ...union("Do", commands), properties: { Place: name } };
 
 const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   turns: object({ N: count, Turns: listOf(listOf(command), { minItems: 1 }) }),
@@ -147,7 +147,7 @@ const workflow = object(
 const starters = listOf(object({ Name: name, Workflow: name, Options: record }, { Version: name }), {
   maxItems: declaredMax,
 });
-const hello = object(
+export const hello = object(
   { Workflows: listOf(workflow, { maxItems: declaredMax }) },
   {
     ...{ Protocol: { const: protocolVersion }, Schedules: starters, Batches: starters, Debounces: starters },
@@ -159,57 +159,14 @@ const hello = object(
   },
 );
 
-const ajv = new Ajv({ discriminator: true, allowUnionTypes: true, code: { optimize: false } });
-ajv.addSchema(errorSchema, "error");
-
-/** @throws SlctError `bad_request` */
-export const readHello = reader<Hello>(hello);
-/** @throws SlctError `bad_request` */
-export const readMessages = reader<readonly WorkerMessage[]>(listOf(union("Is", messages)));
-
-function reader<T>(schema: SchemaObject): (body: string) => T {
-  let validate: ValidateFunction<T> | undefined;
-  return (body) => {
-    const given = parsed(body);
-    dropNulls(given, levelsMax + ownLevels, false);
-    validate ??= ajv.compile<T>(schema);
-    if (validate(given)) return given;
-    const { instancePath = "", message, params } = validate.errors?.[0] ?? {};
-    const allowed = params?.["allowedValues"] as unknown[] | undefined;
-    const only = allowed?.join(", ") ?? (params?.["allowedValue"] as number | undefined);
-    const what = params?.["error"] === "mapping" ? `has an unknown ${params["tag"] as string}` : message;
-    throw wrong(`body${instancePath.replaceAll("/", ".")} ${what}${only === undefined ? "" : ` (${only})`}`);
-  };
-}
-
-function parsed(body: string): unknown {
-  try {
-    return JSON.parse(body);
-  } catch {
-    // The message of the parser has a part of the body.
-    throw wrong("the body is not JSON");
-  }
-}
-
-/** A value of a command is so deep in its body. */
-const ownLevels = 7;
-/** Fields with users' values, or in which null has a meaning. */
-const valueFields: ReadonlySet<string> = new Set(["Value", "Input", "Details", "Notes", "Recv", "Send"]);
-
-function dropNulls(given: unknown, levelsLeft: number, isValue: boolean): void {
-  if (typeof given !== "object" || given === null) return;
-  if (levelsLeft === 0) throw wrong(`a value has more than ${levelsMax} levels`);
-  if (Array.isArray(given)) {
-    for (const item of given) dropNulls(item, levelsLeft - 1, isValue);
-    return;
-  }
-  const fields = given as Record<string, unknown>;
-  for (const field in fields) {
-    const isInValue = isValue || valueFields.has(field);
-    if (fields[field] === null && !isInValue) delete fields[field];
-    else dropNulls(fields[field], levelsLeft - 1, isInValue);
-  }
-}
+export const message = union("Is", messages);
+/** What the host needs of a message to find its question. */
+export const envelope = union("Is", {
+  ...Object.fromEntries(Object.keys(messages).map((kind) => [kind, object({ N: count })])),
+  turns: object({ N: count, Turns: listOf({ type: "array" }, { minItems: 1 }) }),
+  evict: object({}),
+  stop: object({}),
+});
 
 /** The error for a worker that does not follow the protocol. */
 export function wrong(what: string): SlctError {

@@ -10,7 +10,10 @@ import { assemble, type WorkerParts } from "../worker/assemble.js";
 import type { Logger } from "../worker/logger.js";
 import { settingsOf } from "../worker/options.js";
 import { Registry } from "../worker/registry.js";
+import type { Service } from "../worker/requests.js";
 import type { Connection } from "./connect.js";
+import { leasingWhileAlive } from "./leasing.js";
+import type { Link } from "./link.js";
 import type { Hello, Report } from "./messages.js";
 import { observerOf, reportLoad } from "./reports.js";
 import { targetOf } from "./starts.js";
@@ -20,6 +23,7 @@ import { fromWire } from "./values.js";
 export interface ServingOptions extends Connection {
   readonly worker: string;
   readonly hello: Hello;
+  readonly link: Link;
   readonly workflows: readonly AnyProcess[];
   /** Aborts at the end of the session. */
   readonly signal: AbortSignal;
@@ -64,10 +68,14 @@ export class Serving {
       opening: inheritance.resumed.bind(inheritance),
       noContact: (error: unknown) => void (isSlctError(error, "unauthorized", "forbidden") && onEnd(error)),
     };
+    // In virtual time a worker with a `Lease` has no heartbeats, and its requests come at no particular time.
+    const mayHaveHeartbeats = lease === undefined || clock === undefined;
+    const around = (send: Service): Service =>
+      mayHaveHeartbeats ? leasingWhileAlive(send, options.link, (id) => this.#parts.driver.holds(id)) : send;
     const identify = () => ({ worker, hasOwnName: true });
     this.#options = options;
     this.#leaseMs = settings.leaseMs;
-    this.#parts = assemble({ ...own, name: worker }, { client, settings, identify, hooks });
+    this.#parts = assemble({ ...own, name: worker }, { client, settings, identify, hooks, around });
     const { driver, declaring, runtime } = this.#parts;
     const reports = { kinds: hello.Reports ?? [], send: options.report };
     if (reports.kinds.length > 0) runtime.reports.observer = observerOf(reports);

@@ -12,8 +12,9 @@ import type { Caller, Connection } from "./connect.js";
 import { definitionsOf } from "./definitions.js";
 import type { Numbers } from "./dialogue.js";
 import type { Execution, Surroundings } from "./execution.js";
+import { Journals } from "./journals.js";
 import { Link, type Outlet } from "./link.js";
-import type { Hello, WorkerMessage } from "./messages.js";
+import type { Hello, Refused, WorkerMessage } from "./messages.js";
 import { prepare, type Serving } from "./serving.js";
 
 export interface End {
@@ -40,6 +41,7 @@ export class Session implements Surroundings {
   readonly caller: Caller;
   readonly link: Link;
   readonly attempts: Attempts;
+  readonly journals: Journals;
   readonly weightMax: number;
   readonly definitions: readonly AnyProcess[];
   readonly #options: SessionOptions;
@@ -59,6 +61,7 @@ export class Session implements Surroundings {
     const silenceMs = Math.max(options.silenceMs, hello.Lease ?? 0);
     this.link = new Link(outlet, { silenceMs, onSilence: (error) => this.end(endOf(error)) });
     this.attempts = new Attempts(this.link, hello.Attempts ?? []);
+    this.journals = new Journals(this.weightMax, (change) => this.onWeight(change));
     this.definitions = definitionsOf(hello, this);
   }
 
@@ -76,7 +79,8 @@ export class Session implements Surroundings {
   }
 
   /** @returns begins the session. @throws SlctError if it cannot begin */
-  async prepare(connection: Connection): Promise<() => void> {
+  async prepare(given: Connection): Promise<() => void> {
+    const connection = { ...given, client: this.journals.limiting(given.client) };
     const { id: Session, bodyBytesMax: BytesMax, hello } = this.#options;
     const { signal } = this.#life;
     const work = hello.Check ? await this.#prepareCheck(connection) : await this.#prepareServing(connection);
@@ -88,7 +92,7 @@ export class Session implements Surroundings {
   }
 
   /** @throws SlctError `bad_request` */
-  take(messages: readonly WorkerMessage[]): void {
+  take(messages: readonly (WorkerMessage | Refused)[]): void {
     this.link.heard();
     for (const message of messages) {
       if (message.Is === "stop") this.#stop(message.Grace);
@@ -130,6 +134,7 @@ export class Session implements Surroundings {
       worker: this.caller.worker,
       hello: this.#options.hello,
       workflows: this.definitions,
+      link: this.link,
       signal: this.#life.signal,
       log: (Level, Text) => this.link.send({ Is: "log", Level, Text }),
       report: (report) => this.link.send(report),

@@ -1,6 +1,7 @@
 /**
  * What a value counts for in the memory of a host. Its length is not enough: parsed, each `{},` takes twenty times as much.
  */
+import { SlctError } from "../values/errors.js";
 
 const [brace, bracket, comma] = [0x7b, 0x5b, 0x2c];
 const containerWeight = 40;
@@ -14,4 +15,9 @@ export function weightOf(json: string): number {
     else if (code === brace || code === bracket) weight += containerWeight;
   }
   return weight;
+}
+
+export function tooLarge(id: string, weightMax: number): SlctError {
+  const size = `run ${id} needs more than the ${Math.floor(weightMax / 2 ** 20)} MiB that a host keeps for one run`;
+  return new SlctError("too_large", `${size}. Use a loop or children, or give the host more memory`);
 }

@@ -208,12 +208,20 @@ class Activation {
       if (isSlctError(error, "lock_error", "not_found")) throw error;
       if (isBreak(error) && (await this.#endIfInterrupted(error))) return;
       this.#holder.remains = { ...this.#holder.remains, rescue: await this.#rescue(error).catch(() => null) };
-      throw error;
+      throw this.#withPlace(error);
     } finally {
       this.#abortSteps();
       this.#pacer.taken();
       this.#outbox.release();
     }
+  }
+
+  /** The service refuses a whole commit, and knows nothing of lines. A worker in another language names one for each command. */
+  #withPlace(error: unknown): unknown {
+    const { remote, turns } = this.#runner.instance;
+    if (!remote || !isLasting(error) || error.status === undefined) return error;
+    const { code, message, status, details } = error;
+    return new SlctError(code, `${message} (found ${turns.last})`, { status, details, cause: error });
   }
 
   get #hasOutput(): boolean {

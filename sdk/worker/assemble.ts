@@ -20,6 +20,8 @@ interface Assembly {
   /** Called when the definitions are known to be right. */
   readonly identify: (runtime: Runtime) => Identity;
   readonly hooks?: DriverHooks;
+  /** Wraps the requests of the worker. */
+  readonly around?: (send: Service) => Service;
 }
 
 export interface WorkerParts {
@@ -30,13 +32,13 @@ export interface WorkerParts {
 
 export function assemble(
   options: Omit<WorkerOptions, "name"> & { readonly name: string | undefined },
-  { client, settings, identify, hooks }: Assembly,
+  { client, settings, identify, hooks, around = (send) => send }: Assembly,
 ): WorkerParts {
   const onLate: RuntimeOptions["onLate"] = (id, error) => driver.step({ kind: "broken", id, error });
   const runtime = new Runtime({ onLate, ...options }, options.name);
   const { worker, hasOwnName } = identify(runtime);
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
-  const send = serviceOf(client, settings.leaseMs, { worker, serves });
+  const send = around(serviceOf(client, settings.leaseMs, { worker, serves }));
   const declaring = startDeclaring(runtime, client, worker);
   const service: Service = (call, given) => {
     declaring.heard();

@@ -24,7 +24,7 @@ export interface HostThreadOptions {
   readonly registry: Registry;
   /** In place of thread-main.ts. */
   readonly program?: URL;
-  /** A thread that says nothing for this long is ended. Default 10 s. */
+  /** A thread that says nothing for this long is ended. On a busy machine it gets up to four times as long. Default 10 s. */
   readonly hangMs?: number;
 }
 
@@ -33,15 +33,28 @@ interface Life {
   readonly worker: Worker;
   readonly watch: NodeJS.Timeout;
   readonly calls: Map<number, { resolve(session: string): void; reject(error: Error): void }>;
-  readonly outlets: Map<number, { readonly outlet: Outlet; readonly worker: string; phase: "new" | "open" | "ended" }>;
+  readonly outlets: Map<number, SessionOutlet>;
   counts: Counts;
   /** Counted in ticks of the watch, so that a pause of the whole process is no hang. */
   silentMs: number;
 }
 
+interface SessionOutlet {
+  readonly outlet: Outlet;
+  readonly worker: string;
+  phase: "new" | "open" | "ended";
+  /** Ticks of the watch since its last write has ended. Undefined before the first write, and during a write. */
+  idleTicks?: number | undefined;
+}
+
 const noCounts: Counts = { sessions: 0, executions: 0, heldBytes: 0, heapBytes: 0 };
 /** A new thread has this much longer for its first message, because it loads the SDK. */
 const loadingMs = 50_000;
+/** A tick counts at least so much towards a hang, even if the process has got no processor. */
+const tickMsMin = beatMs / 4;
+/** The thread writes to each session every second. After this many ticks it is late. */
+const idleTicksMax = 4;
+const emptyLine = "\n";
 const reasonLengthMax = 1000;
 const mebibyte = 1024 * 1024;
 
@@ -99,8 +112,11 @@ export class HostThread implements SessionHost {
       execArgv: [],
       resourceLimits: { maxOldGenerationSizeMb: Math.ceil(limits.memoryBytes / mebibyte) },
     });
+    const usedMs = processorMeter();
     const watch = setInterval(() => {
-      if ((life.silentMs += beatMs) > hangMs) this.#lose(life, new Error(`no message for ${hangMs} ms`), "hung");
+      life.silentMs += Math.min(beatMs, Math.max(tickMsMin, usedMs()));
+      if (life.silentMs > hangMs) this.#lose(life, new Error(`no message for ${hangMs} ms`), "hung");
+      else keepAlive(life);
     }, beatMs);
     const life: Life = { worker, watch, calls: new Map(), outlets: new Map(), counts: noCounts, silentMs: -loadingMs };
     worker.on("message", (message: FromThread) => this.#life === life && this.#hear(life, message));
@@ -118,7 +134,8 @@ export class HostThread implements SessionHost {
       case "refused":
         return settle(life, message);
       case "write": {
-        const flushed = life.outlets.get(message.outlet)?.outlet.write(message.lines) ?? Promise.resolve();
+        const target = life.outlets.get(message.outlet);
+        const flushed = target ? write(target, message.lines) : Promise.resolve();
         const answer: ToThread = { kind: "flushed", outlet: message.outlet };
         return void flushed.then(() => life.worker.postMessage(answer));
       }
@@ -165,6 +182,31 @@ export class HostThread implements SessionHost {
     const fields = { event: "session_ended", worker, code, reason: reason.slice(0, reasonLengthMax) };
     this.#options.logger[usualEnds.has(code) ? "info" : "warn"](fields, "a session has ended");
   }
+}
+
+/** One turn with thousands of commands keeps the thread busy for seconds. Its workers must not take that for a lost host. */
+function keepAlive({ outlets }: Life): void {
+  for (const target of outlets.values()) {
+    if (target.phase !== "open" || target.idleTicks === undefined) continue;
+    target.idleTicks += 1;
+    if (target.idleTicks >= idleTicksMax) void write(target, emptyLine);
+  }
+}
+
+async function write(target: SessionOutlet, lines: Uint8Array | string): Promise<void> {
+  target.idleTicks = undefined;
+  await target.outlet.write(lines);
+  target.idleTicks = 0;
+}
+
+/** Each call of the result gives the processor time of this process since the last call, in ms. */
+function processorMeter(): () => number {
+  let last = process.cpuUsage();
+  return () => {
+    const { user, system } = process.cpuUsage(last);
+    last = process.cpuUsage();
+    return (user + system) / 1000;
+  };
 }
 
 /** The worker or the node has stopped. */

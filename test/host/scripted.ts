@@ -1,8 +1,11 @@
 /**
  * A host on the cluster of `slct/testing`, and workers whose workflows are generators of commands.
  */
+import { Ajv } from "ajv";
 import { onTestFinished } from "vitest";
 import { Host } from "../../sdk/host/host.js";
+import { errorSchema } from "../../sdk/host/schemas.js";
+import { hostMessage } from "../../sdk/host/sent-schemas.js";
 import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
 import type { Line } from "./raw-worker.js";
 
@@ -20,14 +23,17 @@ export interface ScriptedOptions {
 const stopping = new Set(["interrupt", "end", "bug", "refuse", "spawn", "promise", "tell", "close", "loop", "next"]);
 const numbered = new Set(["step", "select", "call", "spawn", "promise", "close", "branch"]);
 
-export function hostedCluster(): { readonly cluster: TestCluster; readonly host: Host } {
+const ajv = new Ajv({ discriminator: true, code: { optimize: false } }).addSchema(errorSchema, "error");
+const fitsSchema = ajv.compile(hostMessage);
+
+export function hostedCluster({ heldBytesMax = 2 ** 26 } = {}): { readonly cluster: TestCluster; readonly host: Host } {
   const cluster = createTestCluster();
   const watch = (worker: { readonly running: number }) => {
     cluster.guests.add(worker);
     return () => void cluster.guests.delete(worker);
   };
   const connect = () => ({ client: cluster.newClient(), clock: cluster.time, watch });
-  const host = new Host({ id: "h", connect, sessionsMax: 10, heldBytesMax: 2 ** 26, bodyBytesMax: 2 ** 22 });
+  const host = new Host({ id: "h", connect, sessionsMax: 10, heldBytesMax, bodyBytesMax: 2 ** 22 });
   onTestFinished(() => cluster.close());
   return { cluster, host };
 }
@@ -72,6 +78,8 @@ export class Scripted {
 
   #hear(text: string): void {
     const lines = text.split("\n").flatMap((line) => (line ? [JSON.parse(line) as Line] : []));
+    for (const line of lines)
+      if (!fitsSchema(line)) throw new Error(`${JSON.stringify(line)}: ${ajv.errorsText(fitsSchema.errors)}`);
     this.lines.push(...lines);
     const answers = lines.flatMap((line) => this.#answer(line));
     if (answers.length > 0 && this.all("end").length === 0) this.send(...answers);

@@ -62,6 +62,27 @@ test.each([
   expect(await cluster.complete(run.result())).toMatchObject([outcome, "2"]);
 });
 
+test("while the service ends each lease of a silent worker, the host takes no further one", async () => {
+  const { cluster, host } = hostedCluster();
+  const { client } = cluster;
+  const worker = await Scripted.open(host, workflows, { attempt: ({ Op }) => (Op === "2" ? { Value: 2 } : undefined) });
+  const run = await client.start("twoSteps", {});
+  const { N } = await firstOf(worker, "attempt");
+  // A node ends leases like this, but four times a second, when the heartbeats of a worker have stopped.
+  const locks = new Set<string>();
+  for (let round = 0; round < 4; round++) {
+    for (const { ID, Lock } of (await client.listLeases("w")).Leases) {
+      await client.extendLock(ID, { lock: Lock, for: "1s" });
+      locks.add(Lock);
+    }
+    await cluster.advance("1s");
+  }
+  expect(locks.size).toBe(2);
+  worker.send({ Is: "ended", N, Value: 1 });
+  expect(await cluster.complete(run.result())).toEqual([1, 2]);
+  expect(worker.all("attempt")).toHaveLength(2);
+});
+
 test("a write of the last host that arrives late is refused", async () => {
   const { cluster, host } = hostedCluster();
   let late: SentRequest | undefined;

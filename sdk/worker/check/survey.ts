@@ -120,18 +120,21 @@ export class Survey {
   /** Undefined if the state is gone, is no run, has kept nothing, or cannot be decoded. */
   async #read(listed: WholeState, status: Subject["status"]): Promise<Read | undefined> {
     const { reader } = this.#options;
-    const state = listed.Journal ? listed : await reader.whole(listed);
-    if (state === undefined) return undefined;
+    let state: WholeState | undefined;
     try {
+      state = listed.Journal ? listed : await reader.whole(listed);
+      if (state === undefined) return undefined;
       const stored = await reader.dataOf(state);
       const data = stored && (await reader.runOf(state, stored));
       const done = stored && "result" in stored ? stored : undefined;
       return data && { state: await reader.withDecodedResults(state), data, done };
     } catch (error) {
-      const workflow = typeOf(state.ID);
-      const text = `it cannot be decoded: ${firstLineOf(error)}`;
+      // A host refuses to read a journal that it cannot hold. Any other error of that read is one of the service.
+      if (state === undefined && !isSlctError(error, "too_large")) throw error;
+      const workflow = typeOf(listed.ID);
+      const text = `it cannot be ${state ? "decoded" : "read"}: ${firstLineOf(error)}`;
       this.counts[status] += 1;
-      this.problems.add({ id: state.ID, status, workflow, version: "" }, { code: "unreadable", text });
+      this.problems.add({ id: listed.ID, status, workflow, version: "" }, { code: "unreadable", text });
       // A schedule can start any workflow.
       for (const [name, usage] of this.usages)
         usage.hasUnreadable ||= status === "open" && (name === workflow || planningTypes.includes(workflow));

@@ -7,6 +7,7 @@ import { pino } from "pino";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
 import { HostThread } from "../../../../src/host/thread.js";
+import { waitFor } from "../../harness.js";
 
 const limits = { memoryBytes: 64 * 2 ** 20, sessionsMax: 1, bodyBytesMax: 1000 };
 
@@ -42,6 +43,20 @@ test.for([
   expect(written).toMatchObject([{ Is: "end", Code }, "the end"]);
   expect(await registry.metrics()).toContain("slct_host_restarts_total 1\n");
   expect(JSON.parse(await open())).toHaveProperty("env", {});
+});
+
+test("the sessions of a busy thread still get their empty lines", async () => {
+  const [registry, logger] = [new Registry(), pino({ level: "silent" })];
+  const thread = new HostThread({ id: "n1", limits, endpoints: () => Promise.resolve([]), logger, registry, program });
+  onTestFinished(() => thread.stop({ code: "stopped", reason: "" }));
+  const written: unknown[] = [];
+  const outlet = { write: (line: unknown) => Promise.resolve(void written.push(line)), end: () => undefined };
+  const session = await thread.open({ worker: "w", token: undefined }, Buffer.from("{}"), outlet);
+  const code = `parentPort.postMessage({ kind: "write", outlet: 1, lines: "first" });
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);`;
+  thread.post(session, undefined, Buffer.from(code)).catch(() => undefined);
+  await waitFor("an empty line", () => written[1]);
+  expect(written).toEqual(["first", "\n"]);
 });
 
 test("--max-old-space-size limits the main thread, and not that of the host", async () => {
