@@ -120,7 +120,7 @@ def future_from(seconds: float) -> Iterator[None]:
 
 
 def _is_check_in(schema: dict[str, Any]) -> bool:
-    return "now_op" in schema or "post_init" in schema or str(schema.get("type")).startswith("function-")
+    return bool(schema.get("now_op") or schema.get("post_init")) or str(schema.get("type")).startswith("function-")
 
 
 def _parts_of(schema: Any) -> Iterator[dict[str, Any]]:

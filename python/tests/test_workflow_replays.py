@@ -308,8 +308,8 @@ def test_each_attempt_gets_the_data_of_the_call_and_the_last_one_writes_back(mak
     assert not arguments.write_back()
 
 
-def test_objects_are_passed_as_they_are():
-    objects = (Bank(), Services(Bank(), []), type("Own", (dict,), {})(), print)
+def test_objects_and_constants_are_passed_as_they_are():
+    objects = (Bank(), Services(Bank(), []), type("Own", (dict,), {})(), print, slct.Retry(attempts=1))
     circle = [*objects]
     circle.append(circle)
     (*direct, listed), _ = Arguments((*objects, circle), {}).for_attempt()

@@ -30,11 +30,11 @@ _has_record = cached(has_record)
 def read_input(workflow: Workflow[Any, Any], start: Wire) -> tuple[Any, ...]:
     """The arguments of the function. Only an input that the run has not accepted yet can fail it."""
     execution, value = branch_for("await").execution, start.get("Input")
-    if not workflow.takes(value):
+    if not workflow._takes(value):
         return ()
     is_accepted = execution.is_replay and not start.get("Unaccepted")
     try:
-        return (read_sent(execution, value, workflow.accepts, "input", is_accepted=is_accepted),)
+        return (read_sent(execution, value, workflow._accepts, "input", is_accepted=is_accepted),)
     except SlctError as error:
         if is_accepted:
             raise ValueError(_NO_LONGER.format(error.message)) from None

@@ -49,6 +49,10 @@ def _repeat(
         original -= before - after
         original |= after - before
         return bool(before != after)
+    if isinstance(before, bytearray):
+        if before != after:
+            original[:] = after
+        return bool(before != after)
     if isinstance(before, MutableSequence):
         items = list(after)
         has_grown = len(items) >= len(before) and all(map(functools.partial(_is_same, twin_of), before, items))

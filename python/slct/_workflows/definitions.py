@@ -74,13 +74,13 @@ class Workflow(Generic[In, Out]):
         return hint_of(self.function, signature_of(self.function).return_annotation)
 
     @functools.cached_property
-    def accepts(self) -> Any:
+    def _accepts(self) -> Any:
         return Any if self._input is None else hint_of(self.function, self._input.annotation)
 
     def declare(self) -> Wire:
         """Raises TypeError if no input can fit, or if a limit names a field that the input does not have."""
         if self._input is not None and self._input.default is self._input.empty:
-            check_readable(self.accepts)
+            check_readable(self._accepts)
         limits: Wire = {
             kind: [self._with_json_fields(one) for one in self._options[kind]]
             for kind in ("Concurrency", "Rate")
@@ -89,11 +89,11 @@ class Workflow(Generic[In, Out]):
         return {"Name": self.name, "Version": self.version, **self._options, **limits}
 
     def _with_json_fields(self, limit: Wire) -> Wire:
-        paths = {part: sent_as(limit[part], self.accepts) for part in ("Key", "Weight") if part in limit}
-        defaults = {f"{part}Default": default_at(path, self.accepts) for part, path in paths.items()}
+        paths = {part: sent_as(limit[part], self._accepts) for part in ("Key", "Weight") if part in limit}
+        defaults = {f"{part}Default": default_at(path, self._accepts) for part, path in paths.items()}
         return limit | paths | given(**defaults)
 
-    def takes(self, input: Any) -> bool:
+    def _takes(self, input: Any) -> bool:
         """Whether the function gets this input, and not the default of its parameter."""
         return self._input is not None and (input is not None or self._input.default is self._input.empty)
 

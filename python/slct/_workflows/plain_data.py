@@ -39,7 +39,8 @@ class Copy:
         self.twins: dict[int, tuple[Any, Any]] = {}
         try:
             self.value = self._copy(original, is_checked=False)
-        except RecursionError:
+        except Exception:
+            # It is nested too deeply, or a class does not allow copies.
             self.twins, self.value = {}, original
 
     def twin_of(self, part: Any) -> Any:
@@ -58,8 +59,12 @@ class Copy:
         twin = copy.copy(value)
         self.twins[id(value)] = value, twin
         if kind == "record":
-            for name, member in members_of(value).items():
-                object.__setattr__(twin, name, inner(member))
+            copied = {name: new for name, old in members_of(value).items() if (new := inner(old)) is not old}
+            for name, member in copied.items():
+                object.__setattr__(twin, name, member)
+            # Nothing in it can change, and a program may compare such a constant with `is`.
+            if not copied and _is_frozen(type(value)):
+                return self.twins.pop(id(value))[0]
         elif kind == "dict" and not _is_flat(value.values()):
             for key, member in value.items():
                 twin[key] = inner(member)
@@ -79,19 +84,23 @@ def hash_of(value: Any, salt: str) -> str:
     """It is the same in every process and on every version of Python, and ignores the order of sets and of keys."""
     try:
         text = _Text().of(value)
-    except (RecursionError, ValueError):
-        # The value is nested too deeply, or has an integer with more digits than Python prints.
+    except Exception:
+        # It is nested too deeply, has an integer with more digits than Python prints, or a field that raises.
         text = "?"
     return _digest(f"{salt} {text}", HASH_BYTES)
 
 
 class _Text:
+    """It uses `ascii` in place of `repr`, whose escapes change with the version of Unicode."""
+
     def __init__(self) -> None:
         self._known: dict[int, str] = {}
 
     def of(self, value: Any, is_checked: bool = False) -> str:
+        if type(value) in _ATOMS:
+            return ascii(value)
         kind = _kind_of(value)
-        if kind == "value":
+        if kind == "value" or isinstance(value, bytearray):
             return _text_of_value(value)
         if kind in ("opaque", "object") or (kind == "record" and not is_checked and not _is_plain(value, set())):
             return "?"
@@ -116,14 +125,11 @@ class _Text:
 
 
 def _text_of_value(value: Any) -> str:
-    """`ascii` is used in place of `repr`, whose escapes change with the version of Unicode."""
-    if type(value) in _ATOMS:
-        return ascii(value)
     if isinstance(value, Enum):
         return ascii(value.name)
     if isinstance(value, date | datetime | time):
         return value.isoformat()
-    if isinstance(value, bytes):
+    if isinstance(value, bytes | bytearray):
         return hashlib.blake2b(value, digest_size=16).hexdigest()
     # A subclass may print its address.
     base: Any = next(one for one in _VALUES if isinstance(value, one))
@@ -173,8 +179,12 @@ def _is_plain(value: Any, seen: set[int]) -> bool:
     return _is_flat(parts) or all(_is_plain(part, seen) for part in parts)
 
 
+def _is_frozen(record: Any) -> bool:
+    return bool(record.model_config.get("frozen") if is_model(record) else record.__dataclass_params__.frozen)
+
+
 def _is_flat(parts: Iterable[Any]) -> bool:
-    return _ATOMS.issuperset(map(type, parts))
+    return isinstance(parts, bytearray) or _ATOMS.issuperset(map(type, parts))
 
 
 def _field_names(record: Any) -> list[str]:
