@@ -35,6 +35,8 @@ class Progress:
         self._thread = threading.get_ident()
         self._count = 0
         self._is_asked = False
+        # It gives a value that changes while one long piece of work advances.
+        self.probe: Callable[[], object] = lambda: None
 
     @property
     def is_stalled(self) -> bool:
@@ -58,7 +60,7 @@ class Progress:
         while True:
             self._ask()
             await asyncio.sleep(TICK)
-            position = self._count, asyncio.current_task(self._loop)
+            position = self._count, asyncio.current_task(self._loop), self.probe()
             if position == last:
                 self._on_blocked()
             else:

@@ -1,5 +1,6 @@
 """Workers whose event loop is blocked. The limit is a few seconds here."""
 
+import asyncio
 import os
 import subprocess
 import sys
@@ -87,14 +88,19 @@ def test_the_only_worker_keeps_the_result_of_a_step_that_has_blocked_it(work, ga
     assert attempts == [1]
 
 
-def test_steps_that_block_one_after_the_other_are_progress(work, gate, caplog):
+@pytest.mark.parametrize("in_steps, in_turn", [(0.1, 0), (0, 0.1)])
+def test_many_short_blocks_are_progress(work, gate, caplog, in_steps, in_turn):
     @slct.step
     async def fetch(_: int) -> None:
-        time.sleep(0.1)
+        time.sleep(in_steps)
+
+    async def item(n: int) -> None:
+        gate.wait(in_turn)
+        await fetch(n)
 
     @slct.workflow(version=1)
     async def pages() -> None:
-        await slct.map(fetch, range(40), concurrency=40)
+        await asyncio.gather(*map(item, range(40)))
 
     work(pages)
     work.client.start(pages).result(timeout=PATIENCE)

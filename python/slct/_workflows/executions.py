@@ -23,6 +23,7 @@ log = logging.getLogger("slct.worker")
 THREADS_KEPT_MAX = 100
 # The bytes of a request that are left for what surrounds a value or the commands of a turn.
 ENVELOPE_BYTES = 256
+COMMAND_BYTES_MIN = 24
 
 # The host cannot know the answers to these ahead, so the turns that it has sent after them are void.
 _LAST = frozenset(
@@ -95,7 +96,7 @@ def _write(commands: list[Wire], bytes_max: int) -> bytes | Wire:
 
 
 class Executions:
-    """One thread calls it, and no task may be running there. Any thread may use `step` and `running`."""
+    """One thread calls it, and no task may be running there. Any thread may read, as with `step`."""
 
     def __init__(
         self,
@@ -114,6 +115,7 @@ class Executions:
         self._threaded: dict[int, None] = {}
         # The `N` of the message whose turns run now.
         self.running: int | None = None
+        self._last: Turns | None = None
 
     def take(self, message: Wire, on_turn: Callable[[], object] = lambda: None) -> list[bytes | Draft]:
         """Takes `turns` or `forget`, and returns the messages for the host. It calls `on_turn` after each turn."""
@@ -128,7 +130,7 @@ class Executions:
             log.exception("A turn has failed outside of the workflow's code")
             answer = write_turns(message["N"], [to_json([write_bug(error)])])
         finally:
-            self.running = None
+            self.running = self._last = None
         return [answer, *self._evict()]
 
     def step(self, run: int, op: str) -> tuple[Info, StepCall] | None:
@@ -136,6 +138,11 @@ class Executions:
         driver = self._all.get(run)
         call = driver and driver.execution.steps.get(op)
         return (driver.execution.info, call) if driver and call else None
+
+    def count_commands(self) -> int:
+        """The commands that the running turn has sent so far, as far as a request can hold them."""
+        driver = self._last
+        return 0 if driver is None else min(len(driver.execution.commands), self._bytes_max // COMMAND_BYTES_MIN)
 
     def forget_all(self) -> None:
         for run in list(self._all):
@@ -147,7 +154,7 @@ class Executions:
             driver.forget()
 
     def _run(self, message: Wire, on_turn: Callable[[], object]) -> bytes | Draft:
-        driver = self._driver(message)
+        driver = self._last = self._driver(message)
         driver.execution.is_replay = bool(message.get("Replay"))
         driver.execution.moved = message.get("Moved")
         turns: list[bytes] = []

@@ -198,6 +198,8 @@ class Service:
         self._executions = Executions(
             self._setup.definitions, session.bytes_max, self._setup.guard, self._reports.interception
         )
+        # On a busy machine, one turn that starts thousands of steps can take longer than a block may last.
+        self._progress.probe = self._executions.count_commands
         self._has_opened = True
         log.log(logging.INFO if self._has_warned else logging.DEBUG, "Workflows run with %s", session.endpoint)
         self._note_tried()

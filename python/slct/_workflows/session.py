@@ -22,7 +22,8 @@ log = logging.getLogger("slct.worker")
 # In seconds. The first line may take longer than the others, because the host starts with its first session.
 SILENCE_MAX = 5.0
 OPENING_MAX = 15.0
-REQUEST_MAX = 20.0
+# A host that still sends lines may be busy with a large turn. Its node ends it after 40 s at most.
+REQUEST_MAX = 60.0
 TICK = 0.5
 KEEP_ALIVE_AFTER = 1.0
 
