@@ -33,7 +33,9 @@ export function hostedCluster({ heldBytesMax = 2 ** 26 } = {}): { readonly clust
     return () => void cluster.guests.delete(worker);
   };
   const connect = () => ({ client: cluster.newClient(), clock: cluster.time, watch });
-  const host = new Host({ id: "h", connect, sessionsMax: 10, heldBytesMax, bodyBytesMax: 2 ** 22 });
+  // A scripted worker sends no empty requests, and a busy machine must not end its session.
+  const limits = { sessionsMax: 10, heldBytesMax, bodyBytesMax: 2 ** 22, silenceMs: 86_400_000 };
+  const host = new Host({ id: "h", connect, ...limits });
   onTestFinished(() => cluster.close());
   return { cluster, host };
 }

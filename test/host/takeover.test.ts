@@ -68,6 +68,8 @@ test("while the service ends each lease of a silent worker, the host takes no fu
   const worker = await Scripted.open(host, workflows, { attempt: ({ Op }) => (Op === "2" ? { Value: 2 } : undefined) });
   const run = await client.start("twoSteps", {});
   const { N } = await firstOf(worker, "attempt");
+  // Time need not wait for a step that does not end.
+  cluster.guests.clear();
   // A node ends leases like this, but four times a second, when the heartbeats of a worker have stopped.
   const locks = new Set<string>();
   for (let round = 0; round < 4; round++) {
@@ -79,7 +81,7 @@ test("while the service ends each lease of a silent worker, the host takes no fu
   }
   expect(locks.size).toBe(2);
   worker.send({ Is: "ended", N, Value: 1 });
-  expect(await cluster.complete(run.result())).toEqual([1, 2]);
+  expect(await run.result()).toEqual([1, 2]);
   expect(worker.all("attempt")).toHaveLength(2);
 });
 
