@@ -4,7 +4,7 @@
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../format.js";
 import { isInboxOf } from "../names.js";
-import { caseOps, stepNameIn } from "../operation.js";
+import { caseOps, labelOf, stepNameIn } from "../operation.js";
 import type { AbortedStep, JournalEntry, LoopFrame, PastEntry, Received } from "../run.js";
 import type { Rewind } from "./rewind.js";
 import { exchangeIn, receivedByLoops, withFailedIterations } from "./values.js";
@@ -43,10 +43,12 @@ export function mayHideStep(plan: Rewind): boolean {
   return (hadWorker && openSteps(plan).length === 0) || mayHideAbortedStep(plan);
 }
 
-/** A worker up to 0.4 has kept nothing of the steps that the failure of a loop has aborted. It notes no `now` at the end of a loop. */
-function mayHideAbortedStep({ data, way }: Rewind): boolean {
-  const failed = data.journal.filter((entry) => readAs(entry, "loop")?.failedIteration);
-  return way === "repeat" && failed.some(({ now }) => now === undefined);
+/** A worker up to 0.4 has kept nothing of the steps that the failure of a loop or a map has aborted. Its entries have no `now`. */
+function mayHideAbortedStep({ data: { journal }, way }: Rewind): boolean {
+  const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
+  const hasAborted = (entry: JournalEntry) =>
+    readAs(entry, "loop")?.failedIteration ?? (hasMap && readAs(entry, "step")?.error);
+  return way === "repeat" && journal.some((entry) => entry.now === undefined && hasAborted(entry));
 }
 
 /**

@@ -15,12 +15,13 @@ import { cancelSelect } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../protocol/names.js";
 import { caseOps, nameIn } from "../../protocol/operation.js";
 import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../protocol/run.js";
+import { probeText } from "../process/instance.js";
 import { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
 import { firstLineOf } from "../session/returns.js";
 import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
-import { isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
+import { Failure, isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
 import type { Holder } from "./holder.js";
 import { settingsFor } from "./opening.js";
@@ -115,7 +116,12 @@ export async function probeWayOut(settings: Settings, results: readonly ResultOu
   await settings.log.replay(async () => {
     await runner.deliver(results);
     for (let dues = takeDue(runner.run); dues.length > 0; dues = takeDue(runner.run))
-      for (const { step, known } of dues) if (known) await runner.endStep(step.op, known);
+      for (const { step, known } of dues) {
+        // A map in Python fails only when all its items have ended. So a way out that the pause has cut short has to end too.
+        const isCutShort = steps.has(step.op) && runner.run.probe?.thrown.has(step.op);
+        const result = known ?? (isCutShort ? { thrown: new Failure(probeText) } : undefined);
+        if (result) await runner.endStep(step.op, result);
+      }
   });
   runner.close();
   return runner.thrown && withoutWayOut(runner.run, runner.thrown);
