@@ -55,7 +55,7 @@ function undoneWork(plan: Rewind): Risk | undefined {
   if (!keepsUndoneWork(plan)) return undefined;
   const { ID } = plan.seen.state;
   const twice = hasFinishedUndoing(plan)
-    ? ""
+    ? " A compensation that it has registered before the point does not execute again."
     : " It has not finished that, so a later failure calls all its compensations again.";
   return {
     kind: "undone",

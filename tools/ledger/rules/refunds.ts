@@ -65,7 +65,10 @@ function* refundMissing(facts: Facts): Iterable<string> {
 function isReleased(facts: Facts, run: Run, path: string, debt: Moment, look: Moment): boolean {
   // A `p.defer` before the step of a fork belongs to the original, even if the fork makes the charge again.
   const isFork = facts.verbs.some(({ copy, options }) => copy === run.path && options.from !== undefined);
-  if (isFork && facts.all("call").some((call) => call.path === path && call.isDeferred)) return true;
+  // The same holds for one that has executed before a forced repair, as the refusal of that repair has said.
+  const refunds = before(facts.all("call"), debt).filter(({ undoes }) => undoes?.path === path);
+  const isSpent = refunds.some((refund) => facts.isForced(path, refund, debt));
+  if ((isFork || isSpent) && facts.all("call").some((call) => call.path === path && call.isDeferred)) return true;
   // A termination compensates nothing, and neither does a repair that goes back before a charge.
   return between(facts.verbs, debt, look).some(
     (verb) =>
