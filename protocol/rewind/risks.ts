@@ -13,7 +13,7 @@ import type { Rewind } from "./rewind.js";
 import { exchangeIn } from "./values.js";
 
 export interface Risk {
-  readonly kind: "secondRetry" | "debt" | "undone" | "cleanup" | "once" | "iteration" | "values";
+  readonly kind: "secondRetry" | "debt" | "undone" | "cleanup" | "once" | "iteration" | "values" | "replaced";
   /** Both are sentences. A child has no `advice` of its own, except to settle a step. */
   readonly why: string;
   readonly advice: string;

@@ -24,6 +24,7 @@ import { apart, unless, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
 import { planRewind } from "./plan.js";
+import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
 import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
@@ -50,6 +51,7 @@ export interface Call {
 export async function carryOut(service: Service, plan: Rewind, order: Order): Promise<Effects | undefined> {
   const report = newReport();
   report.Warnings.push(...warningsAbout(plan));
+  checkRisks(service, await risksOfReplaced(service, plan), order, report);
   const findings = await check(service, plan, order, report);
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
   await dropOutline(service, plan.seen.state);

@@ -68,7 +68,7 @@ import { Notices } from "./notices.js";
 import { endedAgain, leftFor, open } from "./opening.js";
 import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
-import { completeRewind } from "./rewinding.js";
+import { completeRewind, isRefusedRewind } from "./rewinding.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
 
@@ -88,7 +88,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
   const activation = await prepare(state, data, holder, runtime).catch(async (error: unknown) => {
-    if (!isBreak(error)) throw error;
+    if (!isBreak(error) && !isRefusedRewind(data, error)) throw error;
     const broken = { id: state.ID, error, setting: settingOf(state, holder, runtime) };
     if (!(await endIfInterrupted(broken, await storedWreck(state, data, holder, runtime), holder, runtime)))
       throw error;

@@ -59,6 +59,11 @@ export async function completeRewind(
   return { ...(await write({ ...closed, gaps })), Add: [...takes, { ID: startSelect, Cases }] };
 }
 
+/** Whether this is the error with which {@link completeRewind} pauses the run. The service would refuse with another status. */
+export function isRefusedRewind({ gaps }: StoredData, error: unknown): error is SlctError {
+  return gaps !== undefined && isSlctError(error, "forbidden") && error.status === 400;
+}
+
 const inboxSelectPrefix = "inbox.";
 /** The signals that one put-back takes from the inboxes. */
 const takenMax = 200;

@@ -101,6 +101,22 @@ describe("a dropped child", () => {
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
 
+  test("does not keep a cancellation from ending the run that it has paused", async () => {
+    await begin(trip(booking), { workflows: [booking] });
+    await client.reset(id, "plan");
+    await cluster.advance("1h");
+    await client.cancel(id);
+    await cluster.advance("1m");
+    expect(await client.getRun(id)).toMatchObject({ Status: "cancelled" });
+  });
+
+  test("can be repaired only with force, because its successor does the same work", async () => {
+    await begin(trip(booking), { workflows: [booking] });
+    const { Cancelled: [cancelled = ""] = [] } = await repair(() => client.reset(id, "plan"));
+    await expect(client.reset(cancelled, "start")).rejects.toThrow(`A repair of ${id} has dropped the call`);
+    await expect(client.reset(cancelled, "start", { force: true })).resolves.toBeDefined();
+  });
+
   test("is awaited also by a run that is cancelled meanwhile", async () => {
     await begin(trip(booking), { workflows: [booking] });
     await repair(() => client.reset(id, "plan").then(() => client.cancel(id)));
