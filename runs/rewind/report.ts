@@ -10,6 +10,8 @@ import { listedMax, type Effects } from "../repair.js";
 import type { DroppedChildren } from "./dropped-children.js";
 import type { RunValues } from "./values.js";
 
+const otherId = "If the code now gives another ID, such as a random one, both children run.";
+
 export interface Report {
   readonly Again: AgainOut[];
   readonly MaybeAgain: AgainOut[];
@@ -59,7 +61,7 @@ export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted
   if (named !== undefined)
     warn(
       report,
-      `A child with an ID from the code is not started again, and keeps its first input, such as ${space}${named}.`,
+      `A child with an ID from the code is not started again, and keeps its first input, such as ${space}${named}. ${otherId}`,
     );
 }
 

@@ -174,7 +174,9 @@ export class Instance {
       throwsInstead(this.run, scope, { ...named, kind: operation.kind }, mismatch?.recorded)
     )
       // A host passes only its own errors on to the code.
-      throw this.settings.process.isHosted ? new SlctError("not_durable", probeText) : new Error(probeText);
+      throw this.settings.process.isHosted
+        ? new SlctError("not_durable", probeText, { details: { AsBug: true } })
+        : new Error(probeText);
     if (mismatch) throw this.turns.mismatch(mismatch);
     return named;
   }

@@ -2,6 +2,7 @@
  * The two ways on for a run that a bug has paused. An interruption ends it, and corrected code continues it.
  */
 import {
+  brokenBy,
   brokenEndOf,
   takeDue,
   withoutWayOut,
@@ -21,7 +22,7 @@ import type { Settings } from "../process/settings.js";
 import { firstLineOf } from "../session/returns.js";
 import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
-import { Failure, isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
+import { isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
 import type { Holder } from "./holder.js";
 import { settingsFor } from "./opening.js";
@@ -116,13 +117,11 @@ export async function probeWayOut(settings: Settings, results: readonly ResultOu
   await settings.log.replay(async () => {
     await runner.deliver(results);
     for (let dues = takeDue(runner.run); dues.length > 0; dues = takeDue(runner.run))
-      for (const { step, known } of dues) {
-        // A map in Python fails only when all its items have ended. So a way out that the pause has cut short has to end too.
-        const isCutShort = steps.has(step.op) && runner.run.probe?.thrown.has(step.op);
-        const result = known ?? (isCutShort ? { thrown: new Failure(probeText) } : undefined);
-        if (result) await runner.endStep(step.op, result);
-      }
+      for (const { step, known } of dues) if (known) await runner.endStep(step.op, known);
   });
   runner.close();
-  return runner.thrown && withoutWayOut(runner.run, runner.thrown);
+  // A worker in another language reports the error of the probe as it does a bug, which breaks the run at once.
+  const isReported = brokenBy(runner.run)?.message.includes(probeText) === true;
+  const thrown = runner.thrown ?? (isReported ? { isOwn: true, causes: [] } : undefined);
+  return thrown && withoutWayOut(runner.run, thrown);
 }

@@ -67,6 +67,9 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             raise cancellation
         _hold(branch, task, Held(cancellation, level))
     if "Error" in event and "Case" not in event:
+        if event["Error"].get("Code") == "not_durable" and event["Error"].get("Details") == {"AsBug": True}:
+            # The host tries which steps a bug at this place leads to, so no handler of a Failure may catch it.
+            raise RuntimeError(event["Error"]["Message"])
         raise read_failure(event["Error"], operation.causes)
     return event
 

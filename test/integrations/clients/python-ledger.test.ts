@@ -33,9 +33,16 @@ test.runIf(needs("python3.11"))("a dry run has the new key of a failed step that
   expect([...verdict.keys()]).toEqual([]);
 });
 
-test.runIf(needs("python3.11"))("a bug that passes the finally of two items can be resumed", async () => {
-  const map = { kind: "map", items: 2, body: [{ kind: "bug", way: "finally" }] } as const;
-  const program = { language: "python", main: { body: [map] } } as const;
-  const { verdict } = await trialOf({ seed: 1, program, story: [{ do: "start" }] }, withPython);
-  expect([...verdict.keys()]).toEqual([]);
-});
+test.runIf(needs("python3.11")).for([false, true])(
+  "items resume behind a finally, staggered: %s",
+  async (isStaggered) => {
+    const body = [
+      { kind: "signal", time: "20m", idiom: "timeout" },
+      { kind: "bug", way: "finally" },
+    ] as const;
+    const map = { kind: "map", items: 2, isStaggered, body } as const;
+    const program = { language: "python", main: { body: [map] } } as const;
+    const { verdict } = await trialOf({ seed: 1, program, story: [{ do: "start" }] }, withPython);
+    expect([...verdict.keys()]).toEqual([]);
+  },
+);
