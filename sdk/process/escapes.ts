@@ -42,8 +42,11 @@ const swaps = [
   new Swap(globalThis, "fetch", withCaughtRejection),
 ];
 
-/** @returns the function that ends it */
-export function catchEscapes(escapes: Escapes): () => void {
+/**
+ * @param mayStartIo false for the code of a host, which need not pay for watching timers and promises
+ * @returns the function that ends it
+ */
+export function catchEscapes(escapes: Escapes, mayStartIo: boolean): () => void {
   if (program?.emit === undefined) return () => undefined;
   if (!isListening) program.emit = withLateRejections(program.emit);
   isListening = true;
@@ -52,11 +55,12 @@ export function catchEscapes(escapes: Escapes): () => void {
     return isTaken(escapes, name, args) || real.call(this, name, ...args);
   };
   active = escapes;
-  for (const swap of swaps) swap.apply();
-  const stopNoting = notePromises(escapes);
+  const applied = mayStartIo ? swaps : [];
+  for (const swap of applied) swap.apply();
+  const stopNoting = mayStartIo ? notePromises(escapes) : undefined;
   return () => {
     stopNoting?.();
-    for (const swap of swaps) swap.undo();
+    for (const swap of applied) swap.undo();
     active = undefined;
     program.emit = real;
   };

@@ -14,7 +14,7 @@ import type { Completion } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
 import { catchEscapes, type Escapes } from "./escapes.js";
-import { callSite, placeOf, startWatching, stepSite, stopWatching, type Guard, type Site } from "./guard.js";
+import { callSite, placeOf, startWatching, stepSite, stopWatching, type Site } from "./guard.js";
 import { raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
 import { bugOf, isOutcome } from "./thrown.js";
@@ -56,7 +56,7 @@ export class Turns {
 
   async run(begin: () => void): Promise<void> {
     this.#mayAsk = true;
-    await turn(begin, this.#escapes, this.#settings.guard);
+    await turn(begin, this.#escapes, this.#settings);
     while (this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;
     if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
@@ -171,14 +171,14 @@ const immediate: ((run: () => void) => void) | undefined = (globalThis as { setI
 const queueTask = immediate ?? messageTask();
 
 /** Runs `begin` and everything that follows from it. */
-async function turn(begin: () => void, escapes: Escapes, guard?: Guard): Promise<void> {
+async function turn(begin: () => void, escapes: Escapes, { guard, process }: Settings): Promise<void> {
   let release: (() => void) | undefined;
   const watched = guard !== undefined && immediate !== undefined;
   let failure: { readonly error: unknown } | undefined;
   await new Promise<void>((resolve) => {
     queueTask(() => {
       // The guard comes last, because it looks at the caller of its replacements.
-      if (immediate) release = catchEscapes(escapes);
+      if (immediate) release = catchEscapes(escapes, !process.isHosted);
       if (watched) startWatching(guard);
       for (const swap of raceSwaps) swap.apply();
       try {
