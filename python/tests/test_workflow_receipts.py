@@ -90,6 +90,47 @@ def test_a_signal_comes_while_the_code_is_in_a_step(receive, then, fates):
     assert (fates_in(run), run.last["Do"]) == (fates, "end")
 
 
+async def within_a_time():
+    return await asyncio.wait_for(slct.inbox("a"), 500)
+
+
+@pytest.mark.parametrize(
+    "receive",
+    [
+        lambda: asyncio.wait_for(bare(), 500),
+        within_a_time,
+        lambda: asyncio.shield(bare()),
+        lambda: asyncio.gather(bare()),
+        lambda: asyncio.gather(asyncio.shield(asyncio.gather(bare()))),
+        lambda: slct.request("a"),
+    ],
+)
+@pytest.mark.parametrize(("then", "fates"), [(cancel_and_gather, ["Return"]), (ignore, ["Return"]), (read, [])])
+def test_the_value_is_in_the_result_of_another_future(receive, then, fates):
+    async def code():
+        future = asyncio.ensure_future(receive())
+        await echo()
+        await then(future)
+
+    run = Played(code)
+    [select] = [one["Op"] for one in run.commands if one["Do"] == "select" and "After" not in one["Cases"][0]]
+    run(value(select, 7))
+    run(value("2"))
+    assert (fates_in(run), run.last["Do"]) == (fates, "end")
+
+
+def test_a_cancelled_task_frees_the_place_that_it_has_got():
+    async def code():
+        task = asyncio.ensure_future(slct.take("db"))
+        await echo()
+        task.cancel()
+        await echo(task.cancelled())
+
+    run = Played(code)
+    assert run(value("1.1", "place"), value("2")) == "free, step 3"
+    assert run.commands[0]["Value"] == "place"
+
+
 def test_the_value_of_a_dropped_task_returns_before_the_next_receive():
     async def code():
         while True:

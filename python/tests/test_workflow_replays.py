@@ -522,3 +522,12 @@ def test_a_chain_of_tasks_can_be_long(slct_cluster):
 
     slct_cluster.worker([chain], cached=0)
     assert slct_cluster.client.start(chain).result() is None
+
+
+@pytest.mark.parametrize(("change", "result"), [(lambda xs: xs.append(9), [1, 2, 3, 9]), (list.pop, [3, 1])])
+def test_a_step_that_sorts_its_list_keeps_what_the_workflow_has_changed(change, result):
+    numbers = [3, 1, 2]
+    arguments = Arguments((numbers,), {})
+    change(numbers)
+    arguments.for_attempt()[0][0].sort()
+    assert (arguments.write_back(), numbers) == (True, result)

@@ -39,7 +39,7 @@ export class Arguments {
   compare(call: Call): void {
     const { run } = this.#instance;
     const stored = storedArguments(run, call);
-    if (stored === call.args || run.probe) return;
+    if (stored === call.args || run.probe || isCopied(run, call)) return;
     const key = keyOf(call.is, call.args);
     const owner = this.#displaced.get(key);
     if (owner && run.clockMs - owner.foundMs < differenceMsMax && !this.#hasRepetitions(call.is))
@@ -85,6 +85,12 @@ export class Arguments {
 function storedArguments({ journal, ended, retries }: Run, { op, is }: Call): string | undefined {
   const stored = journal.get(op) ?? ended.get(op) ?? retries.get(op);
   return stored?.is === is ? stored.args : undefined;
+}
+
+/** A fork has another ID than its original, and the code may have passed that to the calls that the fork has copied. */
+function isCopied({ journal, data: { retried } }: Run, { op }: Call): boolean {
+  const entry = journal.get(op);
+  return retried?.forkOf !== undefined && entry !== undefined && entry.epoch !== retried.keys;
 }
 
 function keyOf(is: string, args: string): string {

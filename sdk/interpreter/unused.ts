@@ -155,9 +155,10 @@ export function settleHeldValues(run: Run, ended?: string): void {
 export function settleUnread(run: Run, op: string, returns: boolean): void {
   const receive = run.journal.get(op);
   const value = receive && exchangeIn(receive);
-  if (run.isReplay || receive === undefined || value === undefined || replyKeyIn(value.Data)) return;
+  if (run.isReplay || receive === undefined || value === undefined) return;
   if (returns) giveBack(run, receive, value);
-  else keepUnfinished(run, value);
+  // The caller of a request learns that it has no answer.
+  else if (!replyKeyIn(value.Data)) keepUnfinished(run, value);
 }
 
 function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {

@@ -37,12 +37,28 @@ class Arguments:
         def original_of(part: Any) -> Any:
             return originals.get(id(part), part)
 
-        changes = [_repeat(original, before, after, last.twin_of, original_of) for original, before, after in parts]
+        # This comes first, because the changes of one part can look like those of the workflow in another.
+        later = [self._added_since_call(original, before) for original, before, _ in parts]
+        pairs = zip(parts, later, strict=True)
+        changes = [_repeat(*part, added, last.twin_of, original_of) for part, added in pairs]
         return any(changes)
+
+    def _added_since_call(self, original: Any, before: Any) -> list[Any] | None:
+        """What the workflow has appended to a list. None if it has changed that list in another way."""
+        if not isinstance(before, MutableSequence) or isinstance(before, bytearray):
+            return None
+        is_same = functools.partial(_is_same, self._at_call.twin_of)
+        has_only_grown = len(original) >= len(before) and all(map(is_same, original, before))
+        return list(original)[len(before) :] if has_only_grown else None
 
 
 def _repeat(
-    original: Any, before: Any, after: Any, twin_of: Callable[[Any], Any], original_of: Callable[[Any], Any]
+    original: Any,
+    before: Any,
+    after: Any,
+    added: list[Any] | None,
+    twin_of: Callable[[Any], Any],
+    original_of: Callable[[Any], Any],
 ) -> bool:
     """It looks at one level, and keeps what others have changed in `original` since the call."""
     if isinstance(before, set):
@@ -56,9 +72,11 @@ def _repeat(
     if isinstance(before, MutableSequence):
         items = list(after)
         has_grown = len(items) >= len(before) and all(map(functools.partial(_is_same, twin_of), before, items))
-        if not has_grown:
+        if has_grown:
+            original.extend(map(original_of, items[len(before) :]))
+        elif added is not None:
             original.clear()
-        original.extend(map(original_of, items[len(before) :] if has_grown else items))
+            original.extend([*map(original_of, items), *added])
         return not has_grown or len(items) > len(before)
     is_dict = isinstance(before, dict)
     old, new = (before, dict(after)) if is_dict else (members_of(before), members_of(after))

@@ -30,6 +30,11 @@ def is_of_user(code: CodeType) -> bool:
     return _owner(code.co_filename) == "user"
 
 
+def is_of_python(code: CodeType) -> bool:
+    """Whether it belongs to the standard library or to this package."""
+    return _owner(code.co_filename) == "python"
+
+
 def is_own(code: CodeType) -> bool:
     return code.co_filename.startswith(OWN_FOLDER)
 

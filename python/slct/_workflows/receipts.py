@@ -30,14 +30,15 @@ _READ_AGAIN = (
 
 
 class Receipt:
-    """The last operation of a task was a receive. It is settled once the value is read, returned or shown as unread."""
+    """A task has got a value or a place. That is settled once it is read, returned or shown as unread."""
 
-    def __init__(self, task: Any, branch: Branch, operation: Operation) -> None:
+    def __init__(self, task: Any, branch: Branch, operation: Operation, place: str | None) -> None:
+        self._place = place
         self._execution = branch.execution
         self._scope = branch.scope
         self._op = operation.op
         self._has_returned = bool((operation.event or {}).get("Returned"))
-        self._is_passed_on = _only_passes_on()
+        self._is_passed_on = _only_passes_on(task)
         self._is_known = False
         self._is_abandoned = False
         self._has_result = False
@@ -61,17 +62,24 @@ class Receipt:
             self._execution.refuse(_READ_AGAIN)
         self._forget()
 
-    def note_cancel(self) -> None:
-        self._is_abandoned = True
+    @property
+    def may_withdraw(self) -> bool:
         # A replay has to do what the run did before, and workers of release 0.4.0 have returned nothing.
-        may_return = self._has_returned or not self._execution.is_replay
-        if self._can_return and may_return and not self._is_settled:
+        is_repeatable = self._has_returned or not self._execution.is_replay or self._place is not None
+        return self.is_withdrawn or (self._can_return and is_repeatable and not self._is_settled)
+
+    def note_cancel(self, *, returns: bool) -> None:
+        self._is_abandoned = True
+        if returns and not self.is_withdrawn:
             self.is_withdrawn = True
             self._send("Return")
 
     def settle(self) -> None:
         """No code can read the task any more. The host ignores what a replay repeats."""
         if self._is_settled or self._op not in self._scope.receipts or self._execution.is_replay:
+            return
+        # A replay could not free a place at the same moment. So that waits for the end of the run.
+        if self._place is not None:
             return
         if self._can_return:
             self._send("Return")
@@ -84,24 +92,36 @@ class Receipt:
 
     def _send(self, fate: str) -> None:
         self._forget()
+        command = {"Do": "free", "Value": self._place} if self._place else {"Do": "drop", "Op": self._op, fate: True}
         if not self._scope.is_over:
-            self._execution.commands.append({"Do": "drop", "Op": self._op, fate: True})
+            self._execution.commands.append(command)
 
     def _forget(self) -> None:
         self._is_settled = True
         self._scope.receipts.pop(self._op, None)
 
 
-def note_receive(branch: Branch, operation: Operation) -> None:
-    """To be called in the task that has got the value. The main function and the body of a loop have no reader."""
+def note_receive(branch: Branch, operation: Operation, place: str | None = None) -> None:
+    """To be called in the task that has got a value, or the `place` of a take."""
     task: Any = asyncio.current_task()
+    # In Python 3.11, `wait_for` has a task of its own.
+    while not task.is_started_by_code and getattr(task.creator, "branch", None) is branch:
+        task = task.creator
+    # The main function and the body of a loop have no reader.
     if task.is_started_by_code:
-        task.receipt = Receipt(task, branch, operation)
+        task.receipt = Receipt(task, branch, operation, place)
 
 
-def _only_passes_on() -> bool:
+def _only_passes_on(task: Any) -> bool:
     """Whether the task does nothing with the value but to return it."""
-    return all(_returns_at_once(frame.f_code, frame.f_lasti) for frame, _ in places.stack())
+    frames = [frame for frame, _ in places.stack()]
+    coroutine = task.get_coro()
+    # It waits for the task of `wait_for`, so its frames are not on the stack.
+    while task is not asyncio.current_task() and getattr(coroutine, "cr_frame", None) is not None:
+        if not places.is_of_python(coroutine.cr_code):
+            frames.append(coroutine.cr_frame)
+        coroutine = coroutine.cr_await
+    return all(_returns_at_once(frame.f_code, frame.f_lasti) for frame in frames)
 
 
 @functools.lru_cache(PLACES_MAX)

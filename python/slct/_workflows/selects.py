@@ -113,8 +113,8 @@ async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None
         branch.execution.on_message(branch.execution, cases[tag].chan or "", event)
     if event.get("Closed"):
         return SelectedInWorkflow(tag, event.get("Value"), False)
-    if cases[tag].op in ("inbox", "recv"):
-        note_receive(branch, operation)
+    if cases[tag].op in ("inbox", "recv", "request", "take"):
+        note_receive(branch, operation, event["Value"] if cases[tag].op == "take" else None)
     return SelectedInWorkflow(tag, await _read(cases[tag], event, branch, operation), True, event.get("Headers") or {})
 
 

@@ -42,6 +42,8 @@ class Retry:
 def write_retry(retry: Retry | None) -> Wire | None:
     if retry is None:
         return None
+    if not isinstance(retry, Retry):
+        raise TypeError(f"retry takes a policy, such as slct.Retry(attempts=3): {retry!r}")
     return given(
         attempts=INTEGER_MAX if retry.attempts == math.inf else retry.attempts,
         first=milliseconds(retry.first),
@@ -65,8 +67,8 @@ class Definition:
         self.function = function
         self.name = name
         self.is_async = is_async(function)
-        self.final_errors = tuple(one for one in _never(retry or Retry()) if isinstance(one, type))
         self.command = {"Name": name, **given(Options=given(retry=write_retry(retry)) | times or None)}
+        self.final_errors = tuple(one for one in _never(retry or Retry()) if isinstance(one, type))
 
     @functools.cached_property
     def returns(self) -> Any:

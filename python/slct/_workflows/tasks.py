@@ -1,11 +1,12 @@
-"""The task of a branch. It tells receipts.py what the code learns of its end."""
+"""The task of a branch, and the futures that pass its result on. They tell receipts.py what the code learns of them."""
 
 import asyncio
+import functools
 import os
 import sys
 import zlib
-from collections.abc import Coroutine, Generator
-from types import FrameType
+from collections.abc import Coroutine, Generator, Sequence
+from types import CodeType, FrameType
 from typing import Any, TypeVar
 
 from .execution import Branch
@@ -15,11 +16,83 @@ from .receipts import Receipt
 T = TypeVar("T")
 
 ASYNCIO = os.path.dirname(asyncio.__file__) + os.sep
-# `gather` watches its children for itself. The code learns of them only through its result.
-_GATHER_CALLBACK = "_done_callback"
+# These callbacks of asyncio watch a task for themselves. The code learns of the task only through their own futures.
+_GO_BETWEENS = ("gather.", "shield.", "_log_on_exception", "_discard_awaited_by")
 
 
-class Task(asyncio.Task[T]):
+class _Holder(asyncio.Future[T]):
+    """A future whose result may have received values."""
+
+    # The callbacks through which the code learns of its end.
+    _watchers = 0
+
+    def _held(self) -> Sequence[Receipt]:
+        raise NotImplementedError
+
+    def _receipts(self) -> Sequence[Receipt]:
+        receipts = self._held()
+        for receipt in receipts if self._watchers > 0 else ():
+            receipt.note_known()
+        return receipts
+
+    def _is_withdrawn(self, asker: FrameType) -> bool:
+        """Whoever asks about the future may learn of its end."""
+        receipts = self._receipts()
+        if receipts and not _is_go_between(asker.f_code) and not is_own(asker.f_code):
+            for receipt in receipts:
+                receipt.note_known()
+        return any(one.is_withdrawn for one in receipts)
+
+    def cancel(self, msg: Any = None) -> bool:
+        if not (receipts := self._receipts()):
+            return super().cancel(msg)
+        returns = all(one.may_withdraw for one in receipts)
+        for receipt in receipts:
+            receipt.note_cancel(returns=returns)
+        return returns
+
+    def done(self) -> bool:
+        if is_done := super().done():
+            self._is_withdrawn(sys._getframe(1))
+        return is_done
+
+    def cancelled(self) -> bool:
+        return self._is_withdrawn(sys._getframe(1)) or super().cancelled()
+
+    def exception(self) -> BaseException | None:
+        if self._is_withdrawn(sys._getframe(1)):
+            raise asyncio.CancelledError
+        return super().exception()
+
+    def result(self) -> T:
+        receipts = self._receipts()
+        if any(one.is_withdrawn for one in receipts):
+            raise asyncio.CancelledError
+        if receipts and _is_go_between((reader := sys._getframe(1)).f_code):
+            _pass_on(self, reader.f_locals["outer"])
+        else:
+            for receipt in receipts:
+                receipt.note_read()
+        return super().result()
+
+    def __await__(self) -> Generator[Any, None, T]:
+        yield from super().__await__()
+        return self.result()
+
+    def add_done_callback(self, callback: Any, /, *, context: Any = None) -> None:
+        self._watchers += _is_watcher(callback)
+        super().add_done_callback(callback, context=context)
+
+    def remove_done_callback(self, callback: Any, /) -> int:
+        removed = super().remove_done_callback(callback)
+        self._watchers -= removed * _is_watcher(callback)
+        return removed
+
+
+class Task(_Holder[T], asyncio.Task[T]):
+    # Its first callback is that of the loop.
+    _watchers = -1
+
     def __init__(self, code: Coroutine[Any, Any, T], branch: Branch, **options: Any) -> None:
         self._hash = zlib.crc32(branch.path.encode())
         self.branch = branch
@@ -30,7 +103,6 @@ class Task(asyncio.Task[T]):
         self.is_timed_out = False
         # That of its last receive.
         self.receipt: Receipt | None = None
-        self._watchers = 0
         super().__init__(code, loop=branch.execution.loop, **options)
 
     def __hash__(self) -> int:
@@ -38,70 +110,53 @@ class Task(asyncio.Task[T]):
 
     def note_end(self) -> None:
         """The loop calls this before any other callback of the task."""
-        if (receipt := self._receipt) is not None:
-            receipt.note_end(super().result())
+        for receipt in self._receipts():
+            receipt.note_end(asyncio.Task.result(self))
 
     def cancel(self, msg: Any = None) -> bool:
-        if (receipt := self._receipt) is not None:
-            receipt.note_cancel()
-            return receipt.is_withdrawn
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))
         return super().cancel(self.branch.execution.interruption() if msg is None else msg)
 
-    def done(self) -> bool:
-        if self.receipt is not None:
-            self._is_withdrawn(sys._getframe(1))
-        return super().done()
-
-    def cancelled(self) -> bool:
-        return (self.receipt is not None and self._is_withdrawn(sys._getframe(1))) or super().cancelled()
-
-    def exception(self) -> BaseException | None:
-        if self.receipt is not None and self._is_withdrawn(sys._getframe(1)):
-            raise asyncio.CancelledError
-        return super().exception()
-
-    def result(self) -> T:
-        if (receipt := self._receipt) is not None:
-            if receipt.is_withdrawn:
-                raise asyncio.CancelledError
-            receipt.note_read()
-        return super().result()
-
-    def __await__(self) -> Generator[Any, None, T]:
-        yield from super().__await__()
-        return self.result()
-
-    def add_done_callback(self, callback: Any, /, *, context: Any = None) -> None:
-        if getattr(callback, "__name__", None) != _GATHER_CALLBACK:
-            self._watchers += 1
-        super().add_done_callback(callback, context=context)
-
-    def remove_done_callback(self, callback: Any, /) -> int:
-        removed = super().remove_done_callback(callback)
-        self._watchers -= removed
-        return removed
-
-    @property
-    def _receipt(self) -> Receipt | None:
-        """Only if the task has returned right after its receive."""
+    def _held(self) -> Sequence[Receipt]:
+        """It holds a value only if it has returned, and has begun no other operation since its receive."""
         receipt = self.receipt
-        if receipt is None or not super().done():
-            return None
-        if receipt.branch_count != self.branch.count or super().cancelled() or self._exception is not None:
-            return None
-        # The first watcher is the loop itself.
-        if self._watchers > 1:
-            receipt.note_known()
-        return receipt
+        if receipt is None or not asyncio.Task.done(self) or asyncio.Task.cancelled(self):
+            return ()
+        return (receipt,) if receipt.branch_count == self.branch.count and self._exception is None else ()
 
-    def _is_withdrawn(self, asker: FrameType) -> bool:
-        """Whoever asks about the task may learn of its end."""
-        if (receipt := self._receipt) is None:
-            return False
-        if asker.f_code.co_name != _GATHER_CALLBACK and not is_own(asker.f_code):
-            receipt.note_known()
-        return receipt.is_withdrawn
+
+class _Outer(_Holder[Any]):
+    """The future of `gather` or `shield`, once it has got a result with a received value."""
+
+    inners: list[_Holder[Any]]
+
+    def _held(self) -> Sequence[Receipt]:
+        return [receipt for inner in self.inners for receipt in inner._held()]
+
+
+def _pass_on(inner: _Holder[Any], outer: Any) -> None:
+    if not isinstance(outer, _Outer):
+        # asyncio has built this future, so only now can it get its class.
+        watchers = sum(_is_watcher(callback) for callback, _ in outer._callbacks or ())
+        outer.__class__ = _outer_class(outer.__class__)
+        outer.inners, outer._watchers = [], watchers
+    outer.inners.append(inner)
+    outer._receipts()
+
+
+@functools.cache
+def _outer_class(base: type) -> type:
+    return type(base.__name__, (_Outer, base), {})
+
+
+def _is_watcher(callback: Any) -> bool:
+    code = getattr(getattr(callback, "func", callback), "__code__", None)
+    return not isinstance(code, CodeType) or not _is_go_between(code)
+
+
+def _is_go_between(code: CodeType) -> bool:
+    name: str = getattr(code, "co_qualname", "")
+    return name.startswith(_GO_BETWEENS) and code.co_filename.startswith(ASYNCIO)
 
 
 def asyncio_callers(frame: FrameType | None) -> list[str]:

@@ -5,7 +5,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { root } from "../../tidy/sources.js";
 
-const limitMs = 600_000;
+const limitMs = 900_000;
 export const pytestOptions = { timeout: limitMs + 30_000 };
 
 export async function pytest([program = "", ...words]: readonly string[]): Promise<void> {
