@@ -82,6 +82,8 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   // A call that has ended with its caller is made again, unless a recorded select has its ID.
   const isLost = (id: string | undefined) =>
     id !== undefined && !(decided[id] ?? gaps.children[id] ?? !run.bound.has(id)) && !isAwaited(run, kept, id);
+  // A retry that only compensates must not repeat a call from before the interruption.
+  const interruptedAt = data.retried?.isOwed ? kept.findIndex(({ op }) => op === cancelSelect) : -1;
   const loops = Object.entries(data.loops ?? {});
   const dropped = data.journal.filter((entry) => !stays.has(entry));
   const ended = loops.flatMap(([op, frame]) => (asked.has(op) ? [] : frame));
@@ -93,7 +95,7 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
     received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
     // A reset has freed the places of the state.
     ...(data.takes && { takes: undefined }),
-    journal: kept.filter(({ op }) => !isLost(spawned.get(op))),
+    journal: kept.filter(({ op }, at) => at < interruptedAt || !isLost(spawned.get(op))),
     loops: Object.fromEntries(loops.filter(([op]) => asked.has(op))),
   };
 }

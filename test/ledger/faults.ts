@@ -257,4 +257,11 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "reset" }],
   },
+  "the retry of a debt sends a message again that was open when a timeout ended a bug": {
+    broke: "message-twice",
+    program: {
+      main: { timeout: "15m", body: [refundable(), map(2, { kind: "message", key: "x" }, { kind: "bug" }, charge())] },
+    },
+    story: [start],
+  },
 };
