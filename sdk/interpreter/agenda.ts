@@ -44,7 +44,7 @@ import {
   type Mismatch,
 } from "./operations.js";
 import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
-import { explainLosses, isUnfinished, loseAttempt, startableSteps, wakeStep } from "./steps.js";
+import { explainLosses, isUnfinished, loseAttempt, startableSteps, takeSucceeded, wakeStep } from "./steps.js";
 import { settleHeldValues, watchVars } from "./unused.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
@@ -110,9 +110,15 @@ function perform(run: Run, task: Task): Turn | undefined {
       const mismatch = unaskedStep(run);
       return mismatch && { kind: "mismatch", mismatch };
     }
-    case "result":
+    case "result": {
       if (task.isHandedOut && !isOver(run) && postponesTimer(run, task.result)) return undefined;
-      return takeResult(run, task.result);
+      // In Python a cancellation hides the result of an open step, so the code would not register its compensation.
+      const mayHideResult = task.result.Select === cancelSelect && run.origin.process.isHosted && !isOver(run);
+      const succeeded = mayHideResult ? takeSucceeded(run) : undefined;
+      if (succeeded === undefined) return takeResult(run, task.result);
+      run.agenda.unshift(task);
+      return endStep(run, succeeded);
+    }
     case "stepEnded":
       return endStep(run, task.entry);
     // What an earlier version has received, and the code now asks for.

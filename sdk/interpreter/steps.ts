@@ -90,6 +90,15 @@ export function takeDue(run: Run): readonly DueStep[] {
   });
 }
 
+/** The entry of an open step that has succeeded in an earlier execution, if there is one. */
+export function takeSucceeded(run: Run): JournalEntry | undefined {
+  for (const { op, is } of run.open.due) {
+    const ended = run.ended.get(op);
+    if (ended?.is === is && readAs(ended, "step")?.result) return endAttempt(run, { op, result: resultIn(ended) });
+  }
+  return undefined;
+}
+
 /** An aborted step only ends, so it never waits. */
 export function startableSteps(run: Run): readonly OpenStep[] {
   const isBlocked = mustWait(run);

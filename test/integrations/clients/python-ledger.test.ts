@@ -46,3 +46,12 @@ test.runIf(needs("python3.11")).for([false, true])(
     expect([...verdict.keys()]).toEqual([]);
   },
 );
+
+test.runIf(needs("python3.11"))("a cancelled run with a bug owes the refund of its last step", async () => {
+  const program = { language: "python", main: { body: [{ kind: "charge", undo: {} }, { kind: "bug" }] } } as const;
+  const { history, verdict } = await trialOf(
+    { seed: 1, program, story: [{ do: "start" }, { do: "cancel" }] },
+    withPython,
+  );
+  expect([[...verdict.keys()], history.all("refunded").length]).toEqual([[], 1]);
+});
