@@ -60,7 +60,7 @@ def test_another_worker_takes_over_long_before_the_lease_ends(client, spawn, nam
     assert run.result(timeout=20) == 2
 
 
-def test_1000_workflows_get_one_right_result_although_worker_and_leader_die(cluster, client, call, spawn, name):
+def test_1000_runs_get_one_right_result_although_worker_and_leader_die(cluster, client, call, spawn, name):
     def executed():
         return [line.split() for line in spawn.output.read_text().splitlines()]
 

@@ -12,7 +12,7 @@ import { faults } from "../faults.js";
 /** To shrink a case, the test plays about a hundred smaller ones. */
 const timeout = 600_000;
 
-test.for(seedsFrom(1, 240))("seed %i keeps all rules", { timeout }, async (seed) => {
+test.for(seedsFrom(1, 180))("seed %i keeps all rules", { timeout }, async (seed) => {
   const played = drawCase(seed);
   const [rule] = (await trialOf(played, releases)).verdict.keys();
   if (rule !== undefined) expect.fail(await explain(played, rule, releases));

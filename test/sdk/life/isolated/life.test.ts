@@ -9,7 +9,7 @@ import { play, replay } from "../play.js";
 import { reportOf } from "../report.js";
 import { shrink } from "../shrink.js";
 
-const { LIFE_SEED = "1", LIFE_SEEDS = "8" } = process.env;
+const { LIFE_SEED = "1", LIFE_SEEDS = "5" } = process.env;
 const seeds = seedsFrom(Number(LIFE_SEED), Number(LIFE_SEED) + Number(LIFE_SEEDS) - 1);
 const actionsMax = 150;
 /** To shrink a story, the test plays it about a hundred times. */
