@@ -21,7 +21,7 @@ import { addLoad, makeRoom } from "./portions.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
-import { noteHeldValues, settleHeldValues } from "./unused.js";
+import { isTimer, noteHeldValues, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
@@ -344,7 +344,10 @@ export function leaveCancellationToCode(run: Run): Answer[] {
  */
 export function interruptOne(run: Run, open: Open, error: Error, returnsValue = false): Answer | undefined {
   // The main function and the body of a loop catch an interruption, or fail the run with it.
-  noteHeldValues(run, [open], (branch) => open.op.startsWith(`${branch}.`) && /^(.*\.)?\d+$/.test(branch));
+  const canStop = (branch: string) => open.op.startsWith(`${branch}.`) && /^(.*\.)?\d+$/.test(branch);
+  // Code cancels the task with the timer of a race that has ended. That says nothing about the branch which has begun the race.
+  const isAround = (branch: string) => open.op.includes(".", branch.length + 1);
+  noteHeldValues(run, [open], (branch) => canStop(branch) && !(isTimer(open) && isAround(branch)));
   if (open.kind === "step") abortStep(run, open, error);
   const end = returnsValue ? withdrawReceive : interruptSelect;
   return open.kind === "select" && end(run, open) ? { open, error } : undefined;

@@ -50,7 +50,7 @@ function isWorkOn(open: Open): boolean {
   return open.cases.length > 0 && !open.cases.some(({ Op, Chan }) => Op === caseOps.recv && !resultOwner(Chan));
 }
 
-function isTimer(open: Open): boolean {
+export function isTimer(open: Open): boolean {
   return open.kind === "select" && open.cases.every(({ Op }) => Op === caseOps.time);
 }
 

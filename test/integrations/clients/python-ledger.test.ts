@@ -55,3 +55,14 @@ test.runIf(needs("python3.11"))("a cancelled run with a bug owes the refund of i
   );
   expect([[...verdict.keys()], history.all("refunded").length]).toEqual([[], 1]);
 });
+
+test.runIf(needs("python3.11"))("a task that cancels the timer of its race has read its signals", async () => {
+  const other = [
+    { kind: "signal", time: "20m" },
+    { kind: "signal", time: "5m", idiom: "wait" },
+  ] as const;
+  const program = { language: "python", main: { body: [{ kind: "go", body: [], other }] } } as const;
+  const story = [{ do: "start" }, { do: "tell" }, { do: "tell" }] as const;
+  const { history } = await trialOf({ seed: 1, program, story }, withPython);
+  expect(history.all("completed").map(({ unread }) => unread)).toEqual([[]]);
+});
