@@ -84,7 +84,7 @@ function problemIn({ errors }: ValidateFunction): string {
   const path = instancePath.split("/").slice(1);
   if (keyword === "required") return `${[...path, params["missingProperty"]].join(".")} is missing or null`;
   if (keyword === "discriminator") return `${params["tag"] as string} is unknown: ${shown(params["tagValue"])}`;
-  const allowed = (params["allowedValues"] ?? params["allowedValue"]) as unknown;
+  const allowed = (params["allowedValues"] ?? params["allowedValue"]) as string[] | number | undefined;
   const rule = allowed === undefined ? message : `must be ${[allowed].flat().join(" or ")}`;
   return `${shortened(path.join("."), shownLengthMax) || "it"} ${rule}, but is ${shown(data)}`;
 }

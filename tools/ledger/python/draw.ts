@@ -2,20 +2,19 @@
  * Draws the Python case of a seed: the case in TypeScript, without what Python lacks, and with an idiom of asyncio for each statement.
  */
 import { streamSeed } from "../../random.js";
-import { workflowNames, type Block, type Case, type Statement } from "../case.js";
+import { workflowNames, type Block, type Case, type Definition, type Statement } from "../case.js";
 import { Dice } from "../dice.js";
 import { drawCase } from "../draw.js";
 
 export function drawPythonCase(seed: number): Case {
   const dice = new Dice(streamSeed(seed, "ledger in Python"));
   const { program, story } = drawCase(seed);
-  const definitions = workflowNames.flatMap((name) => {
-    const definition = program[name];
-    return definition ? [[name, { ...definition, body: inPython(dice, definition.body) }]] : [];
-  });
+  const converted = (definition: Definition | undefined) =>
+    definition && { ...definition, body: inPython(dice, definition.body) };
+  const definitions = Object.fromEntries(workflowNames.map((name) => [name, converted(program[name])]));
   const own = { language: "python", hasCodec: undefined, secondWorker: program.secondWorker && "today" };
   // The round trip drops the fields that are undefined.
-  const drawn = { seed, program: { ...program, ...Object.fromEntries(definitions), ...own }, story };
+  const drawn = { seed, program: { ...program, ...definitions, ...own }, story };
   return JSON.parse(JSON.stringify(drawn)) as Case;
 }
 
@@ -28,23 +27,14 @@ function inPython(dice: Dice, block: Block): Block {
 }
 
 function withIdiom(dice: Dice, statement: Statement): Statement {
-  switch (statement.kind) {
-    case "message":
-      return { kind: "activity", fails: statement.fails, onlyItem: statement.onlyItem, seconds: statement.seconds };
-    case "scope":
-      return { ...statement, isShielded: undefined };
-    case "take":
-      return { ...statement, isCareless: undefined };
-    case "signal":
-    case "request":
-    case "approval":
-      return { ...statement, idiom: dice.pick([undefined, "timeout", "wait"]) };
-    case "listen":
-      return { ...statement, idiom: dice.pick([undefined, "wait"]) };
-    case "go":
-    case "all":
-      return { ...statement, idiom: dice.pick([undefined, "group", "wait"]) };
-    default:
-      return statement;
-  }
+  const { kind } = statement;
+  if (kind === "message")
+    return { kind: "activity", fails: statement.fails, onlyItem: statement.onlyItem, seconds: statement.seconds };
+  if (kind === "scope") return { ...statement, isShielded: undefined };
+  if (kind === "take") return { ...statement, isCareless: undefined };
+  if (kind === "signal" || kind === "request" || kind === "approval")
+    return { ...statement, idiom: dice.pick([undefined, "timeout", "wait"]) };
+  if (kind === "listen") return { ...statement, idiom: dice.pick([undefined, "wait"]) };
+  if (kind === "go" || kind === "all") return { ...statement, idiom: dice.pick([undefined, "group", "wait"]) };
+  return statement;
 }

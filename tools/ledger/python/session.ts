@@ -63,7 +63,7 @@ export class PythonSession {
     const { program, version, name } = this.#build;
     const declared = this.#call<object>({ program: forPython(program), version });
     const hello = { ...declared, Lease: leaseMs, Concurrency: program.slots, Cached: program.alwaysReplays && 0 };
-    const outlet = { write: async (text: string) => this.#read(text), end: () => undefined };
+    const outlet = { write: (text: string) => Promise.resolve(this.#read(text)), end: () => undefined };
     this.#id = await this.#host.open({ worker: name, token: undefined }, JSON.stringify(hello), outlet);
     if (this.#isClosed) this.#host.close(this.#id);
   }
