@@ -11,7 +11,8 @@ import type { Stage } from "./stage.js";
 import type { Action, Story } from "./story.js";
 
 const ended = ["completed", "failed", "cancelled", "terminated"];
-const patienceMs = 60_000;
+/** All stories share a worker, so each new session of one story also holds up the others. */
+const patienceMs = 150_000;
 
 export class Play {
   readonly #stage: Stage;

@@ -48,7 +48,10 @@ test.runIf(needs("python3.11")).for([false, true])(
 );
 
 test.runIf(needs("python3.11"))("a cancelled run with a bug owes the refund of its last step", async () => {
-  const program = { language: "python", main: { body: [{ kind: "charge", undo: {} }, { kind: "bug" }] } } as const;
+  const program = {
+    language: "python",
+    main: { body: [{ kind: "charge", undo: {} }, { kind: "bug" }, { kind: "sleep", time: "1m" }] },
+  } as const;
   const { history, verdict } = await trialOf(
     { seed: 1, program, story: [{ do: "start" }, { do: "cancel" }] },
     withPython,
