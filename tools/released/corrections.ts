@@ -116,11 +116,6 @@ export const corrections: readonly Correction[] = [
     ],
   },
   {
-    kind: "hung",
-    why: "A cancellation did not end a run that a bug had paused, so the chat had to terminate it. It is now cancelled.",
-    tests: testsOf("0.4.0", { "test/e2e/chat/history.test.ts": ["the next message starts after a bug"] }),
-  },
-  {
     kind: "contradicted its manual",
     why: "A stream of Chat Completions without `finish_reason` and `[DONE]` was stored as the whole answer. It is now retried.",
     tests: testsOf("0.4.0", {
