@@ -51,11 +51,14 @@ function keysOf({ way }: Rewind): AgainOut["Keys"] {
   return way === "repeat" ? "new" : "same";
 }
 
+/** A worker and the caller of a repair have different clocks. */
+const clockMarginMs = 1000;
+
 /** A reset or a fork may have kept a failed step from before its point. That step executes again with a key of the new epoch. */
 function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): boolean {
   if (!retried?.keys || !readAs(entry, "step") || entry.epoch === retried.keys) return false;
-  // Workers up to 0.4 note no epoch.
-  return entry.epoch !== undefined || (entry.t ?? 0) <= retried.at;
+  // Workers up to 0.4 note neither the epoch nor `now`. Their step is older if it began before the last repair.
+  return entry.now !== undefined || (entry.t ?? Infinity) + clockMarginMs < retried.at;
 }
 
 function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {

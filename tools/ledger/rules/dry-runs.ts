@@ -38,8 +38,8 @@ function* forkUnannounced(facts: Facts): Iterable<string> {
       const repeated = before(facts.all("charged"), verb).findLast(({ path }) => path === original);
       if (repeated === undefined) continue;
       // Work that an earlier repair has dropped is no longer a part of the original.
-      // A message that its object has taken can have its effect after the repair that has dropped it.
-      const since = repeated.kind === "credit" ? beginning : repeated;
+      // A message or a child can have its effect after the repair that has dropped it.
+      const since = repeated.kind === "credit" || repeated.run !== run.ID ? beginning : repeated;
       const earlier = facts.verbsAt(original, since, verb).filter((one) => one.verb !== "fork");
       if ([...earlier, verb].some((one) => facts.announcesNewKey(one, original))) continue;
       const isLaterRepair = facts.verbsAt(copy, verb, charge).some((later) => isWithin(later.run.path, copy));
