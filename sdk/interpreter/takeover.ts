@@ -53,6 +53,8 @@ export class Takeover {
   readonly #left: Left;
   readonly #known = new Set<string>();
   #events: readonly ResultOut[];
+  /** The receives of the values among them that the code had got. */
+  #givenBack: ReadonlySet<string> = new Set();
 
   /** @param received see {@link RunningData.received} */
   constructor(left: Left = new Map(), received: readonly ResultOut[] = []) {
@@ -86,6 +88,16 @@ export class Takeover {
   keep(result: ResultOut): void {
     const later = this.#events.findIndex(({ Chan, At }) => Chan === result.Chan && At > result.At);
     this.#events = this.#events.toSpliced(later < 0 ? Infinity : later, 0, result);
+  }
+
+  /** Keeps a value that the code had got. It came before those with the same time that the code has not got yet. */
+  giveBack(result: ResultOut): void {
+    const isLater = ({ Chan, At, Select }: ResultOut) =>
+      Chan === result.Chan && (At > result.At || (At === result.At && !this.#givenBack.has(Select)));
+    const later = this.#events.findIndex(isLater);
+    this.#events = this.#events.toSpliced(later < 0 ? Infinity : later, 0, result);
+    const kept = new Set(this.#events.map(({ Select }) => Select));
+    this.#givenBack = new Set([...this.#givenBack, result.Select].filter((op) => kept.has(op)));
   }
 
   /** The next event that one of these new selects waits for, as its result. */

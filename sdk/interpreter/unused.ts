@@ -163,7 +163,7 @@ export function settleUnread(run: Run, op: string, returns: boolean): void {
 
 function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
   run.journal.replace({ ...receive, returned: true });
-  run.takeover.keep(value);
+  run.takeover.giveBack(value);
   run.unstored.hasOther = true;
   excludeOlderWorkers(run);
 }
@@ -197,7 +197,10 @@ export function withRevivedValues(probed: Run, data: RunningData): RunningData {
     if (!entry.returned || !goesOn(entry.op)) return entry;
     const used = { ...entry, returned: undefined };
     const value = exchangeIn(used);
-    const at = received.findIndex((one) => one.Chan === value?.Chan && one.At === value?.At);
+    // Several values of a channel can have the same time.
+    const isSame = ({ Chan, At, Data }: ResultOut) =>
+      Chan === value?.Chan && At === value?.At && JSON.stringify(Data) === JSON.stringify(value.Data);
+    const at = received.findIndex(isSame);
     return at >= 0 && received.splice(at, 1) ? used : entry;
   });
   return { ...data, journal, received, ...(unfinished && { unfinished }) };

@@ -264,4 +264,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "a retry takes the wrong one of two returned signals with the same time": {
+    broke: "booked-twice",
+    program: { main: { timeout: "3m", body: [{ kind: "listen", time: "1m" }] } },
+    story: [{ do: "start" }, { do: "tell", count: 2 }, { do: "outage", actions: 1 }, { do: "reset", thenWait: "4m" }],
+  },
 };
