@@ -1,6 +1,6 @@
 /**
  * Finds the bare numbers in a body whose field has another unit in another route: `Timeout` and `For`. They keep their meaning,
- * and the response says how they were read. So does a rate such as `100/M`, which could mean months.
+ * and the response says how they were read. The response also warns of a rate such as `100/M`, which could mean months.
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
 import type { BodyName } from "../bodies.js";
