@@ -11,7 +11,7 @@ export interface ObjectStore {
   get(key: string, options?: CallOptions): Promise<Uint8Array | undefined>;
   /**
    * As {@link put}, without the whole object in memory. It is not repeated after a failure, because the chunks are gone.
-   * If they end with an error, nothing is stored.
+   * If they end with an error, nothing is stored. transfer.ts repeats a whole transfer.
    */
   putStream(key: string, upload: Upload, options?: CallOptions): Promise<void>;
   /** As {@link get}, and not repeated either. Read the chunks to their end, or abort the signal. */
@@ -70,9 +70,12 @@ export type StoreErrorKind =
 export class StoreError extends Error {
   override readonly name = "StoreError";
   readonly kind: StoreErrorKind;
+  /** Another attempt can succeed after this time. Undefined if none can. */
+  readonly retryAfterMs: number | undefined;
 
-  constructor(kind: StoreErrorKind, message: string, options?: ErrorOptions) {
+  constructor(kind: StoreErrorKind, message: string, options?: ErrorOptions & { retryAfterMs?: number | undefined }) {
     super(message, options);
     this.kind = kind;
+    this.retryAfterMs = options?.retryAfterMs ?? (kind === "unreachable" ? 0 : undefined);
   }
 }

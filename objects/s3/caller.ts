@@ -2,6 +2,7 @@
  * Makes a call to S3: signs and sends it, and repeats it while that can help. All calls of a store are idempotent.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { backoffMsOf, retryLimits, type RetryLimits } from "../retries.js";
 import { StoreError, type Upload } from "../store.js";
 import { requestUrl, type Address, type Environment } from "./address.js";
 import { credentialSource, type Credentials, type CredentialSource } from "./credentials.js";
@@ -10,22 +11,12 @@ import { errorCodeOf, failureOfConnection, failureOfContent, failureOfResponse, 
 import { contentHeaders, sign, streamHeaders } from "./signing.js";
 import { receiveStream, sendStream } from "./streaming.js";
 
-export interface Limits extends ExchangeLimits {
-  readonly attemptsMax: number;
-  /** The longest pause before the second attempt. It doubles with each further one. */
-  readonly firstPauseMsMax: number;
-  /** The longest pause that `Retry-After` can ask for. */
-  readonly pauseMsMax: number;
-  /** No attempt begins later than this after the first. */
-  readonly retryingMsMax: number;
+export interface Limits extends ExchangeLimits, RetryLimits {
   readonly credentialsMsMax: number;
 }
 
 const defaultLimits: Limits = {
-  attemptsMax: 6,
-  firstPauseMsMax: 100,
-  pauseMsMax: 10_000,
-  retryingMsMax: 40_000,
+  ...retryLimits,
   silenceMsMax: 15_000,
   attemptMsMax: 600_000,
   credentialsMsMax: 30_000,
@@ -42,7 +33,7 @@ export interface Call<T> {
   readonly body?: Uint8Array;
   /** In place of `body`. */
   readonly upload?: Upload;
-  /** The response has `chunks`. Such a call, like one with `upload`, makes no pauses: a client waits, and repeats it. */
+  /** The response has `chunks`. Such a call, like one with `upload`, makes no pauses: its caller repeats it. */
   readonly isDownload?: true;
   readonly signal: AbortSignal | undefined;
   /** Reads a response with a status of 2xx. @returns undefined if S3 would not send it */
@@ -74,12 +65,12 @@ export class Caller {
     } catch (error) {
       call.signal?.throwIfAborted();
       if (!(error instanceof StoreError)) throw error;
-      throw new StoreError(error.kind, `${call.failed}: ${error.message}.`);
+      throw new StoreError(error.kind, `${call.failed}: ${error.message}.`, { retryAfterMs: error.retryAfterMs });
     }
   }
 
   async #repeat<T>(call: Call<T>): Promise<T> {
-    const { attemptsMax, firstPauseMsMax, pauseMsMax, retryingMsMax } = this.#limits;
+    const { attemptsMax, retryingMsMax } = this.#limits;
     const { signal, upload } = call;
     const headers = upload ? streamHeaders(upload.sha256) : await contentHeaders(call.body);
     const endMs = performance.now() + (upload || call.isDownload ? 0 : retryingMsMax);
@@ -97,15 +88,14 @@ export class Caller {
       } else if (failure.isExpired && !hasRenewed && this.#credentials.renew()) {
         hasRenewed = true;
       } else {
-        // The random half keeps clients that failed together from returning together.
-        const backoffMs = firstPauseMsMax * 2 ** (attempt - 1) * (0.5 + Math.random() / 2);
-        const pauseMs = Math.min(Math.max(backoffMs, retryAfterMs), pauseMsMax);
+        const pauseMs = backoffMsOf({ attempt, retryAfterMs }, this.#limits);
         const isLast = attempt >= attemptsMax || performance.now() + pauseMs > endMs;
-        if (!failure.isPassing || isLast) throw errorOf(failure, attempt, credentials);
+        if (!failure.isPassing) throw errorOf(failure, attempt, credentials);
+        if (isLast) throw errorOf(failure, attempt, credentials, retryAfterMs);
         await pause(pauseMs, undefined, { signal });
       }
       // The chunks may be gone. The next call has the new region or the new credentials.
-      if (upload) throw errorOf(failure, attempt, credentials);
+      if (upload) throw errorOf(failure, attempt, credentials, 0);
     }
   }
 
@@ -119,7 +109,7 @@ export class Caller {
     } catch (error) {
       return { failure: failureOfConnection(error, url) };
     }
-    if (response.status < 300) return call.read(response) ?? { failure: failureOfContent(response) };
+    if (response.status < 300) return call.read(response) ?? { failure: failureOfContent(response, region) };
     if (call.ifMissing && errorCodeOf(response) === "NoSuchKey") return call.ifMissing;
     const retryAfterMs = Number(response.headers["retry-after"]) * 1000 || 0;
     return { failure: failureOfResponse(response, region), retryAfterMs };
@@ -144,10 +134,17 @@ export class Caller {
 
 const detailCharactersMax = 300;
 
-function errorOf({ kind, text, detail, isPassing }: Failure, attempts: number, credentials: Credentials): StoreError {
+function errorOf(
+  { kind, text, detail, isPassing }: Failure,
+  attempts: number,
+  credentials: Credentials,
+  retryAfterMs?: number,
+): StoreError {
   let said = detail;
   for (const secret of [credentials.secretAccessKey, credentials.sessionToken])
     if (secret) said = said.replaceAll(secret, "…");
   said = said.replace(/\s+/g, " ").slice(0, detailCharactersMax).replace(/\.$/, "");
-  return new StoreError(kind, `${text} (${said}${isPassing && attempts > 1 ? `; ${attempts} attempts` : ""})`);
+  return new StoreError(kind, `${text} (${said}${isPassing && attempts > 1 ? `; ${attempts} attempts` : ""})`, {
+    retryAfterMs,
+  });
 }

@@ -63,6 +63,8 @@ const byCode = new Map<string, Meaning>(
     TokenRefreshRequired: expired,
     InvalidToken: badToken,
     InvalidTokenId: badToken,
+    InternalError: busy,
+    ServiceUnavailable: busy,
     RequestTimeout: busy,
     OperationAborted: busy,
     SlowDown: busy,
@@ -120,7 +122,10 @@ function wrongClock(serverDate: string | undefined): Meaning {
 }
 
 /** A response with a good status whose content is not what the request asked for. */
-export function failureOfContent({ status, body }: Incoming): Failure {
+export function failureOfContent(response: Incoming, signedRegion: string): Failure {
+  // S3 may send its status before it knows the outcome, and then reports a failure in the body.
+  if (errorCodeOf(response) !== undefined) return failureOfResponse(response, signedRegion);
+  const { status, body } = response;
   const isList = body.includes("<ListBucketResult");
   if (!isList) return { ...notS3, detail: `HTTP ${status}` };
   const text = "its list is cut off or malformed. Check that the store supports ListObjectsV2";

@@ -29,9 +29,13 @@ export async function contentHeaders(body: Uint8Array | undefined): Promise<Reco
   };
 }
 
-/** The MD5 of a stream is not known in time. */
+/** The MD5 of a stream is not known in time. A bucket with Object Lock takes the checksum in its place. */
 export function streamHeaders(sha256: string): Record<string, string> {
-  return { "x-amz-content-sha256": sha256, "content-type": "application/octet-stream" };
+  return {
+    "x-amz-content-sha256": sha256,
+    "x-amz-checksum-sha256": Buffer.from(sha256, "hex").toString("base64"),
+    "content-type": "application/octet-stream",
+  };
 }
 
 export async function sign(outgoing: Outgoing, credentials: Credentials, region: string): Promise<Outgoing> {

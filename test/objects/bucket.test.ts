@@ -8,6 +8,8 @@ import { describe, expect, test } from "vitest";
 import { parseAddress } from "../../objects/s3/address.js";
 import { openBucket } from "../../objects/s3/bucket.js";
 import type { Limits } from "../../objects/s3/caller.js";
+import { retryLimits } from "../../objects/retries.js";
+import { sizeOf, transfer } from "../../objects/transfer.js";
 import { bytesOf, keysIn, uploadOf } from "./contract.js";
 import { answer, refusal, serve, stored, type Script } from "./scripted.js";
 
@@ -46,6 +48,12 @@ describe("retries", () => {
     const { store, requests } = await scripted([failure, failure, answer(200, "whole")]);
     expect(await store.get("k")).toEqual(bytesOf("whole"));
     expect(requests).toHaveLength(3);
+  });
+
+  test("an error in a response with the status 200 is retried", async () => {
+    const { store, requests } = await scripted([refusal(200, "InternalError"), stored]);
+    await store.put("k", bytesOf("v"));
+    expect(requests).toHaveLength(2);
   });
 
   test("they end, after pauses that grow", async () => {
@@ -237,6 +245,28 @@ describe("streams", () => {
     await expect(store.getStream("k")).rejects.toMatchObject(error("unreachable", "busy"));
     expect(requests.map(({ method }) => method)).toEqual(["PUT", "GET"]);
     expect(requests[0]?.headers["x-amz-content-sha256"]).toBe(upload.sha256);
+    expect(requests[0]?.headers["x-amz-checksum-sha256"]).toBe(Buffer.from(upload.sha256, "hex").toString("base64"));
+  });
+
+  test.for<[string, Script, number, string | undefined]>([
+    ["SlowDown", refusal(503, "SlowDown"), 2, undefined],
+    ["another region", refusal(301, "PermanentRedirect", "<Region>eu-west-1</Region>"), 2, undefined],
+    ["a denied access", refusal(403, "AccessDenied"), 1, "denied"],
+  ])("a transfer after %s", async ([, failure, attempts, kind]) => {
+    const { store, requests } = await scripted([failure, stored]);
+    const limits = { ...retryLimits, firstPauseMsMax: 1 };
+    const upload = transfer((signal) => store.putStream("k", uploadOf(bytesOf("value")), { signal }), { limits });
+    expect(await upload.catch((error: { kind: string }) => error.kind)).toBe(kind);
+    expect(requests).toHaveLength(attempts);
+  });
+
+  test("the probe of an object is repeated, but not for ever", async () => {
+    const options = { limits: { ...retryLimits, firstPauseMsMax: 1 } };
+    const busy = refusal(503, "SlowDown");
+    const { store, requests } = await scripted([busy, answer(200, "value"), refusal(404, "NoSuchKey"), busy]);
+    expect([await sizeOf(store, "k", options), await sizeOf(store, "k", options)]).toEqual([5, undefined]);
+    await expect(sizeOf(store, "k", options)).rejects.toMatchObject(error("unreachable", "busy"));
+    expect(requests).toHaveLength(3 + retryLimits.attemptsMax);
   });
 
   test("end when the server is silent", async () => {

@@ -1,0 +1,52 @@
+/**
+ * Repeats the transfer of a stream. `getStream` and `putStream` make one attempt, because only their caller can begin the
+ * chunks again. A caller that has no client behind it uses this file.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { backoffMsOf, retryLimits, type RetryLimits } from "./retries.js";
+import { StoreError, type CallOptions, type ObjectStore } from "./store.js";
+
+export interface TransferOptions extends CallOptions {
+  readonly limits?: Omit<RetryLimits, "retryingMsMax">;
+}
+
+/**
+ * Calls `attempt` again after each error of a store that may pass. Other errors end it at once.
+ *
+ * @param attempt makes the whole transfer, from the first chunk. Its signal aborts when it ends, which closes its downloads
+ * @throws the error of the last attempt
+ */
+export async function transfer<T>(
+  attempt: (signal: AbortSignal) => Promise<T>,
+  { signal, limits = retryLimits }: TransferOptions = {},
+): Promise<T> {
+  for (let count = 1; ; count++) {
+    try {
+      return await attemptOnce(attempt, signal);
+    } catch (error) {
+      signal?.throwIfAborted();
+      const retryAfterMs = error instanceof StoreError ? error.retryAfterMs : undefined;
+      if (retryAfterMs === undefined || count >= limits.attemptsMax) throw error;
+      await pause(backoffMsOf({ attempt: count, retryAfterMs }, limits), undefined, { signal }).catch(() => undefined);
+    }
+  }
+}
+
+/** The size of an object, without its download. @returns undefined if there is no such object */
+export function sizeOf(store: ObjectStore, key: string, options?: TransferOptions): Promise<number | undefined> {
+  return transfer(async (signal) => (await store.getStream(key, { signal }))?.bytes, options);
+}
+
+/** `AbortSignal.any` is not used, because it leaks memory in Node.js 20 while the outer signal lives. */
+async function attemptOnce<T>(attempt: (signal: AbortSignal) => Promise<T>, outer: AbortSignal | undefined) {
+  outer?.throwIfAborted();
+  const life = new AbortController();
+  const abort = () => life.abort(outer?.reason);
+  outer?.addEventListener("abort", abort);
+  try {
+    return await attempt(life.signal);
+  } finally {
+    outer?.removeEventListener("abort", abort);
+    life.abort();
+  }
+}
