@@ -24,6 +24,7 @@ from ._client import AsyncClient, BaseClient, Client
 from ._command import find_installed
 from ._errors import SlctError
 from ._request import Duration
+from ._settings import Address
 
 log = logging.getLogger("slct")
 
@@ -51,7 +52,8 @@ def embed(
     """Finds the node of a folder, or starts it. Blocks until the node serves, which takes about a second.
 
     The node is started again after a crash, and stops 10 s after the last program that uses it. A running node with
-    other options, or of another release, is replaced.
+    other options, key files or credentials, or from another installation, is replaced. A call without options takes
+    the running node as it is.
 
     Args:
         dir: The folder of the node's data. It is created if it is missing.
@@ -103,17 +105,18 @@ class Embedded:
         self._starting = threading.Lock()
         self._keeper = _Keeper(self._command, options)
         self._first, self._token = self._keeper.first["Endpoint"], self._keeper.first["Token"]
-        self._moved: dict[str, str] = {}
+        self._address: Address | None = None
+        self._note(self._keeper.first)
         threading.Thread(target=self._follow, name="slct-embedded", daemon=True).start()
 
     @property
     def endpoint(self) -> str:
         """The current base URL of the node, for other clients."""
-        return self._moved.get(self._first, str(self._first))
+        return self._endpoint
 
     @property
     def token(self) -> str:
-        """The token that the node demands. It has all rights."""
+        """The token for other clients. It has all rights."""
         return str(self._token)
 
     def client(self, *, namespace: str | None = None, retry_for: Duration = 30) -> Client:
@@ -139,18 +142,36 @@ class Embedded:
         self.close()
 
     def _following(self, client: C) -> C:
-        client._transport.settings = replace(client._transport.settings, moved=self._moved)
+        client._transport.settings = replace(client._transport.settings, embedded={self._first: self._locate})
         return client
+
+    def _locate(self) -> Address | None:
+        """After `close` no command reports a new node, so a client gets the last one that the folder has had."""
+        if not self._closed.is_set():
+            return self._address
+        with suppress(OSError, ValueError, KeyError):
+            last = json.loads(Path(json.loads(self._options)["dir"], "endpoint.json").read_bytes())
+            if last["token"] == self._token:
+                return Address(f"http://127.0.0.1:{last['port']}", last.get("processToken", self._token))
+        return None
 
     def _follow(self) -> None:
         while True:
             report: dict[str, Any] | None = self._keeper.first
             while report is not None:
-                self._moved[self._first] = report["Endpoint"]
+                self._note(report)
                 report = self._keeper.read()
+            # Without the command, this program would not learn of the end of the node.
+            self._address = None
             self._keeper.end()
             if not self._restart():
                 return
+
+    def _note(self, report: dict[str, Any]) -> None:
+        self._endpoint: str = report["Endpoint"]
+        # The command of 0.4.0 tells only the token of the folder.
+        token = report.get("ProcessToken", report["Token"])
+        self._address = None if token is None else Address(self._endpoint, token)
 
     def _restart(self) -> bool:
         """Somebody has killed the command. Without it the node would stop. False: this is over."""
@@ -174,10 +195,11 @@ class _Keeper:
 
     def __init__(self, command: Sequence[str], options: str) -> None:
         pipe = subprocess.PIPE
+        env = {**os.environ, "SLCT_EMBED_FOLLOW": "yes"}
         try:
             # In a session of its own it does not get the Ctrl-C of the program, whose workers can then finish.
             self._process = subprocess.Popen(
-                command, bufsize=0, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, start_new_session=True
+                command, bufsize=0, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, start_new_session=True, env=env
             )
         except OSError as error:
             raise SlctError("unreachable", f"`{shlex.join(command)}` cannot be run: {error}. {_HELP}") from None

@@ -24,13 +24,16 @@ SILENCE_MAX = 3.5
 def send_pulses(transport: Transport, worker: str, until: threading.Event, is_blocked: Callable[[], bool]) -> None:
     """A worker that is blocked sends none, so that it loses its leases and does not look healthy."""
     nodes = Nodes(transport.nodes.in_order)
-    headers = transport.headers() | {"slct-worker": worker}
     timeout = {"timeout": httpx.Timeout(PULSE_MAX).as_dict()}
     with httpx.HTTPTransport(verify=transport.settings.tls) as connection:
         while True:
             began = time.monotonic()
             for endpoint in () if is_blocked() else nodes.in_order:
-                url = f"{transport.settings.locate(endpoint)}/pulse"
+                address = transport.settings.locate(endpoint)
+                if address is None:
+                    continue
+                url = f"{address.url}/pulse"
+                headers = address.headers() | {"slct-worker": worker}
                 if _is_heard(connection, httpx.Request("POST", url, headers=headers, extensions=timeout)):
                     break
                 nodes.leave(endpoint)

@@ -4,7 +4,7 @@ import json
 import os
 import re
 import ssl
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -20,6 +20,15 @@ LOCAL_NODE = "http://127.0.0.1:8081"
 
 
 @dataclass(frozen=True)
+class Address:
+    url: str
+    token: str = field(repr=False)
+
+    def headers(self) -> dict[str, str]:
+        return {"authorization": f"Bearer {self.token}"} if self.token else {}
+
+
+@dataclass(frozen=True)
 class Settings:
     endpoints: tuple[str, ...]
     namespace: str
@@ -27,11 +36,17 @@ class Settings:
     tls: ssl.SSLContext = field(repr=False)
     # The option or variable that has given certificate authorities.
     authority: str | None
-    # Endpoints whose node has come back at another port, with their new URLs. Only an embedded node does that.
-    moved: Mapping[str, str] = field(default_factory=dict, compare=False)
+    # Finds the current process of an embedded node, by the first endpoint of that node.
+    embedded: Mapping[str, Callable[[], Address | None]] = field(default_factory=dict, compare=False)
 
-    def locate(self, endpoint: str) -> str:
-        return self.moved.get(endpoint, endpoint)
+    def locate(self, endpoint: str) -> Address | None:
+        """None: nothing may be sent, because any process may have the port."""
+        find = self.embedded.get(endpoint)
+        return Address(endpoint, self.token) if find is None else find()
+
+    def is_outdated(self, endpoint: str, status: int) -> bool:
+        """Whether a response refuses the token of an earlier process, whose end this program had not yet seen."""
+        return status == 401 and endpoint in self.embedded
 
 
 def read_settings(

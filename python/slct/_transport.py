@@ -22,7 +22,7 @@ from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served
 from ._request import Answer, Request, to_bytes
 from ._settings import Settings
 from ._turns import Turns
-from ._unreachable import unreachable
+from ._unreachable import not_running, unreachable
 
 log = logging.getLogger("slct")
 
@@ -61,13 +61,12 @@ class Transport:
             return await self._send(replace(request, retry_for=left))
 
     async def _send(self, request: Request) -> Answer:
-        headers = self.headers() | ({} if request.method == "GET" else {"request-id": uuid.uuid4().hex})
+        headers = {} if request.method == "GET" else {"request-id": uuid.uuid4().hex}
         failover = Failover(request, self.nodes, self._retry_for, self._random, time.monotonic())
         failing_since = math.inf
         while True:
             attempt = failover.attempt(time.monotonic())
-            url = self.settings.locate(attempt.endpoint)
-            outcome = await self._attempt(attempt, _to_httpx(url, request, attempt, headers))
+            outcome = await self._locate_and_attempt(attempt, request, headers)
             if is_served(outcome):
                 self._turns[os.getpid()].note_served()
             step = failover.judge(outcome, time.monotonic())
@@ -79,8 +78,16 @@ class Transport:
                 self._log(request, step.error, time.monotonic() - failing_since)
             await asyncio.sleep(step.seconds)
 
-    def headers(self) -> dict[str, str]:
-        return {"authorization": f"Bearer {self.settings.token}"} if self.settings.token else {}
+    async def _locate_and_attempt(
+        self, attempt: Attempt, request: Request, headers: dict[str, str]
+    ) -> Response | Failed:
+        address = self.settings.locate(attempt.endpoint)
+        if address is None:
+            return not_running(attempt.endpoint)
+        outcome = await self._attempt(attempt, _to_httpx(address.url, request, attempt, address.headers() | headers))
+        if isinstance(outcome, Response) and self.settings.is_outdated(attempt.endpoint, outcome.status):
+            return not_running(attempt.endpoint)
+        return outcome
 
     async def close(self) -> None:
         for endpoint in self.settings.endpoints:

@@ -29,6 +29,10 @@ def unreachable(endpoint: str, error: BaseException, authority: str | None) -> F
     return Failed(SlctError("unreachable", message))
 
 
+def not_running(endpoint: str) -> Failed:
+    return Failed(SlctError("unreachable", f"{endpoint} cannot be reached: the embedded node has stopped"))
+
+
 def _certificate_advice(code: int, authority: str | None) -> str:
     if code in _UNKNOWN_ISSUER and authority is None:
         return "For a private certificate authority, give its file as `verify`"

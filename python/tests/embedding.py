@@ -91,6 +91,7 @@ def test_clients_and_workers_follow_a_killed_node_to_another_port(project):
             assert client.start(twice, 2).result(timeout=60) == 4
         assert node.endpoint == f"http://127.0.0.1:{endpoint_of(project)['port']}"
         assert endpoint_of(project)["port"] != before["port"]
+        assert client._transport.settings.locate(f"http://127.0.0.1:{before['port']}").token != node.token
 
         async def start():
             return await (await node.async_client(namespace="shop").start(twice, 3)).result(timeout=30)
@@ -105,7 +106,9 @@ def test_a_killed_command_is_started_again(project):
         killed._process.kill()
         until("another command", lambda: node._keeper is not killed)
         os.kill(endpoint_of(project)["pid"], signal.SIGKILL)
-        assert node.client().start(twice, 1).created
+        assert (client := node.client()).start(twice, 1).created
+    with slct.embed():
+        assert client.start(twice, 2).created
 
 
 def test_the_errors_of_the_command_are_raised(project):

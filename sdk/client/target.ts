@@ -6,18 +6,26 @@ export interface Target {
   /** The preferred one first. */
   readonly endpoints: readonly string[];
   readonly headers: Readonly<Record<string, string>>;
+  /** The node does not run, so nothing may be sent. */
+  readonly isAway?: boolean;
+}
+
+/** Where one process of an embedded node is, and the token for that process. */
+export interface Address {
+  readonly endpoint: string;
+  readonly token: string;
 }
 
 /** The part of a transport that knows its target. */
 interface Route {
   readonly target: Target | undefined;
-  moveTo(endpoint: string): void;
+  moveTo(address: Address | undefined): void;
 }
 
 interface Hidden {
   (): Target | undefined;
   /** The clients of earlier releases lack these. */
-  readonly moveTo?: (endpoint: string) => void;
+  readonly moveTo?: Route["moveTo"];
   readonly listeners?: Set<() => void>;
 }
 
@@ -26,7 +34,7 @@ const key = Symbol.for("slct.target");
 
 /** The headers have the token, so the property is left out where the client is printed or copied. */
 export function withTarget<C extends object>(route: Route, client: C): C {
-  const moves = { moveTo: (endpoint: string) => route.moveTo(endpoint), listeners: new Set<() => void>() };
+  const moves = { moveTo: route.moveTo.bind(route), listeners: new Set<() => void>() };
   return Object.defineProperty(client, key, { value: Object.assign(() => route.target, moves) satisfies Hidden });
 }
 
@@ -34,10 +42,10 @@ export function targetOf(client: object): Target | undefined {
   return hiddenOf(client)?.();
 }
 
-/** Sends all further attempts of the client to `endpoint`. An embedded node may come back at another port. */
-export function moveClient(client: object, endpoint: string): void {
+/** Sends all further attempts of the client to `address`. Without one they fail unsent, and are retried. */
+export function moveClient(client: object, address: Address | undefined): void {
   const hidden = hiddenOf(client);
-  hidden?.moveTo?.(endpoint);
+  hidden?.moveTo?.(address);
   for (const listener of hidden?.listeners ?? []) listener();
 }
 

@@ -21,7 +21,7 @@ import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
 import { isTooOld, tooOldError } from "./releases.js";
-import type { Target } from "./target.js";
+import type { Address, Target } from "./target.js";
 import type * as web from "../values/web.js";
 
 /** When a client tries again, and when it gives up. */
@@ -140,6 +140,8 @@ export class Transport {
   readonly #leaderChoice: LeaderChoice | undefined;
   /** Endpoints whose last answer came from a node that is too old. They get only health checks until that changes. */
   readonly #tooOld = new Set<string>();
+  /** Of a client that follows an embedded node. */
+  #embedded: Address | "away" | undefined;
   #index = 0;
   #clusterVersion: number | undefined;
 
@@ -184,13 +186,22 @@ export class Transport {
 
   /** Undefined if requests go through a `fetch` of the user. */
   get target(): Target | undefined {
-    return this.#isDirect ? { endpoints: this.#endpoints.inOrder, headers: this.#headers } : undefined;
+    if (!this.#isDirect) return undefined;
+    const headers = this.#withProcessToken(this.#headers);
+    return { endpoints: this.#endpoints.inOrder, headers, ...(this.#embedded === "away" && { isAway: true }) };
   }
 
-  /** Replaces the only endpoint. Calls that are under way follow with their next attempt. */
-  moveTo(endpoint: string): void {
-    this.#endpoints.moveTo(endpoint);
-    this.#addBatcher(endpoint);
+  /** Replaces the only endpoint and the token. Calls that are under way follow with their next attempt. */
+  moveTo(address: Address | undefined): void {
+    this.#embedded = address ?? "away";
+    if (address === undefined) return;
+    this.#endpoints.moveTo(address.endpoint);
+    this.#addBatcher(address.endpoint);
+  }
+
+  #withProcessToken(headers: Sent["headers"]): Sent["headers"] {
+    if (typeof this.#embedded !== "object") return headers;
+    return Object.assign({}, headers, { authorization: `Bearer ${this.#embedded.token}` });
   }
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */
@@ -242,6 +253,7 @@ export class Transport {
 
   async #attempt<T extends Head>(endpoint: string, attempt: Attempt, ask: Ask<T>): Promise<T | Retryable> {
     const { call, init, leftMs, isRepeated, isWatched } = attempt;
+    if (this.#embedded === "away") return notRunning(endpoint);
     const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), leftMs);
     const cutoff = new Cutoff();
     const abort = () => cutoff.cut(call.signal?.reason);
@@ -261,8 +273,10 @@ export class Transport {
           endpoint,
           await this.#exchange(endpoint, "/healthz", { method: "GET", headers: {}, cutoff }),
         );
-      const sent = { method: call.method, headers: init.headers, body: init.body, cutoff };
+      const sent = { method: call.method, headers: this.#withProcessToken(init.headers), body: init.body, cutoff };
       const answer = await ask(endpoint, call.path + queryText(call.query), sent);
+      // The token was that of an earlier process, whose end this client had not yet seen.
+      if (answer.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
       this.#checkRelease(endpoint, answer);
       this.#see(answer);
       if (call.needsReady && answer.headers.get("slct-ready") === "false")
@@ -344,6 +358,10 @@ class Retryable {
     this.error = error;
     this.retryAfterMs = Number.isFinite(retryAfterMs) ? Math.min(retryAfterMs, retryAfterMaxMs) : 0;
   }
+}
+
+function notRunning(endpoint: string): Retryable {
+  return new Retryable(new SlctError("unreachable", `${endpoint} cannot be reached: the embedded node has stopped`));
 }
 
 function noAnswer(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {

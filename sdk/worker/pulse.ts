@@ -32,8 +32,11 @@ let thread: Thread | undefined;
 export function startPulse(client: Client, worker: string, warn: (message: string) => void): Pulse | undefined {
   const target = targetOf(client);
   if (target === undefined || (thread ??= startThread(warn)) === undefined) return undefined;
-  const headers = { ...target.headers, "slct-worker": workerHeader(worker) };
-  const aim = () => thread?.postMessage({ worker, target: { ...target, ...targetOf(client), headers } });
+  const aim = () => {
+    const { endpoints, headers, isAway } = targetOf(client) ?? target;
+    const own = { endpoints, headers: { ...headers, "slct-worker": workerHeader(worker) } };
+    thread?.postMessage(isAway ? { worker } : { worker, target: own });
+  };
   aim();
   const stopFollowing = onMove(client, aim);
   const begun = new Promise<void>((resolve) => beating.set(worker, resolve));

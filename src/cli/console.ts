@@ -16,10 +16,13 @@ export async function openConsole(command: CommandUnknownOpts): Promise<void> {
     process.stdout.write(`${page}\n`);
     return openBrowser(page);
   }
-  const { endpoints, token, isKept } = await reachPlace(flags, process.env);
-  // The browser is not opened: its arguments would show the token to the other users of the machine.
-  process.stdout.write(`${endpoints[0]}/console#token=${token}\n`);
-  if (isKept)
+  const { embedded } = await reachPlace(flags, process.env);
+  // The browser is not opened: its arguments would show the token to the other users of the machine. An open page outlives
+  // the node, so it gets the token of one process, and each new process needs a new link.
+  embedded?.follow((address) => {
+    if (address !== undefined) process.stdout.write(`${address.endpoint}/console#token=${address.token}\n`);
+  });
+  if (embedded?.isKept)
     return void process.stderr.write(
       "Open this link. It has the token of the node, which runs as long as your program.\n",
     );

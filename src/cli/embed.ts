@@ -4,6 +4,9 @@
  * The first line of the input has the options as JSON. The output has a line with `Endpoint` and `Token`, and another one
  * whenever the node has moved; or a line with `Code` and `Error`. The line `close` closes the node. At the end of the
  * input the command ends, and the node waits for its next program.
+ *
+ * With `SLCT_EMBED_FOLLOW` each start and each stop of the node gets a line, with `ProcessToken`. That is a variable and
+ * not an option, because the command of 0.4.0 must ignore it.
  */
 import { createInterface } from "node:readline";
 import { SlctError } from "../../sdk/values/errors.js";
@@ -37,9 +40,13 @@ async function open(line: string): Promise<Use> {
   const { dir = defaultDir, ...options } = parse(line);
   if (typeof dir !== "string") throw new SlctError("bad_request", "The option dir must be a string.");
   const use = await attach(dir, settingsOf(options));
-  const report = (endpoint: string) => print({ Endpoint: endpoint, Token: use.token });
-  use.onMove(report);
-  report(use.endpoint());
+  let reported: string | undefined;
+  use.follow((address) => {
+    const report = { Endpoint: use.endpoint(), Token: use.token };
+    if (process.env["SLCT_EMBED_FOLLOW"]) print({ ...report, ProcessToken: address?.token ?? null });
+    else if (report.Endpoint !== reported) print(report);
+    reported = report.Endpoint;
+  });
   return use;
 }
 

@@ -28,7 +28,7 @@ export async function grow(from: string, hosts: readonly string[], options: Opti
   const identity = readIdentity(dir);
   if (identity === undefined) throw new UsageError(`the node of ${from} has never run`, "Leave out --from.");
   // A node that only waits for its next program stops now.
-  const connection = await openConnection({ dir, fingerprint: undefined, replaces: false, waitMs: nodeMsMax });
+  const connection = await openConnection({ dir, replaces: false, waitMs: nodeMsMax });
   if (typeof connection !== "string") await connection.close();
   const lock = await lockDirectory(dir).catch((error: unknown) => {
     if (!(error instanceof StorageError && error.kind === "in_use")) throw error;

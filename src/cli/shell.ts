@@ -6,7 +6,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { createClient, type CallOptions, type Client, type Codecs, type Json } from "../../sdk/client.js";
 import { Requester, type MutationOptions } from "../../sdk/client/request.js";
+import { moveClient } from "../../sdk/client/target.js";
 import { Transport, type Call } from "../../sdk/client/transport.js";
+import type { Use } from "../embedded/attachment.js";
 import { loadCodecs } from "./codecs.js";
 import { isPassing, messageOf, noteOf } from "./errors.js";
 import { invocationOf, type Invocation } from "./invocation.js";
@@ -56,15 +58,15 @@ export function outputOf(command: CommandUnknownOpts): Output {
 export async function reachPlace(
   flags: Chosen,
   env: Invocation["env"],
-): Promise<ReturnType<typeof placeOf> & { readonly isKept?: boolean }> {
+): Promise<ReturnType<typeof placeOf> & { readonly embedded?: Use }> {
   const dir = folderOf(flags, env);
   if (dir === undefined) return placeOf(flags, env);
   const { visit } = await import("../embedded/attachment.js");
-  const { endpoint, token, isKept } = await visit(dir).catch((error: unknown) => {
+  const embedded = await visit(dir).catch((error: unknown) => {
     // The advice for an SlctError is about the endpoints of a cluster.
     throw new Error((error as Error).message);
   });
-  return { endpoints: [endpoint()], token, isKept };
+  return { endpoints: [embedded.endpoint()], token: embedded.token, embedded };
 }
 
 async function openShell(command: CommandUnknownOpts): Promise<Shell> {
@@ -74,7 +76,7 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const out = outputOf(command);
   const flags = command.optsWithGlobals();
   const namespace = (flags["namespace"] as string | undefined) ?? (env["SLCT_NAMESPACE"] || undefined);
-  const { endpoints, token } = await reachPlace(flags, env);
+  const { endpoints, token, embedded } = await reachPlace(flags, env);
   const place = {
     endpoints,
     ...(token !== undefined && { token }),
@@ -86,6 +88,10 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const requester = new Requester(new Transport(place));
   const codecs = await loadCodecs(flags["codec"] as string | undefined);
   const client = createClient({ ...place, codec: codecs });
+  embedded?.follow((address) => {
+    requester.transport.moveTo(address);
+    moveClient(client, address);
+  });
   let contact: Promise<CallOptions> | undefined;
   return {
     endpoints: place.endpoints,

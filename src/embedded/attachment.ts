@@ -2,25 +2,33 @@
  * Keeps the node of a folder running for a program: it holds a connection, and starts the node again when that ends.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import type { Address } from "../../sdk/client/target.js";
 import { SlctError } from "../../sdk/values/errors.js";
+import type { Wanted } from "./claim.js";
 import type { Connection } from "./connection.js";
-import { readEndpoint, urlOf } from "./endpoint-file.js";
+import { addressOf, readEndpoint, urlOf } from "./endpoint-file.js";
+import { fingerprintOf } from "./fingerprint.js";
 import { openFolder } from "./folder.js";
 import { findInstallation } from "./installation.js";
-import type { Wanted } from "./launch.js";
 import { reach } from "./reach.js";
-import { differences, fingerprintOf, hasBucket, withGuards, type Settings } from "./settings.js";
+import { differences, withGuards, type Settings } from "./settings.js";
 
 /** One caller's share of an attachment. */
 export interface Use {
+  /** It stays the same for all nodes of the folder. */
   readonly token: string;
   readonly endpoint: () => string;
   /** For the command: a program keeps the node alive. */
   readonly isKept: boolean;
-  /** Sets the function that is told when the node has come back at another port. */
-  readonly onMove: (listener: (endpoint: string) => void) => void;
+  /** Sets the function that is told where the node is: at once, and after each change. */
+  readonly follow: (follower: Follower) => void;
+  /** After `close` nothing reports a new node. This tells the follower of the last one that the folder has had. */
+  readonly lookAgain: () => void;
   readonly close: () => Promise<void>;
 }
+
+/** @param address undefined while no node serves. Its port may then belong to any process */
+export type Follower = (address: Address | undefined) => void;
 
 /** A program that did not ask for the last node waits this long, so that a program that did can start the next one. */
 const deferMs = 3000;
@@ -30,17 +38,14 @@ const retryMs = { first: 500, max: 10_000 } as const;
 const shared = globalThis as { [key: symbol]: Map<string, Attachment> | undefined };
 const attachments = (shared[Symbol.for("slct.embedded.1")] ??= new Map<string, Attachment>());
 
-/** For a program. It replaces a node with other settings. @throws SlctError `bad_request`, `unreachable` */
-export async function attach(dir: string, settings: Settings): Promise<Use> {
+/** For a program. claim.ts decides whether it replaces a node that runs. @throws SlctError `bad_request`, `unreachable` */
+export async function attach(dir: string, named: Settings): Promise<Use> {
   const real = openFolder(dir);
-  const last = readEndpoint(real);
-  const own = wantedOf(real, withGuards(settings, last?.settings ?? {}));
-  // A program that names no bucket may lack its credentials, so it keeps a node that differs only in these.
-  const isLike = last?.release === own.installation.release && differences(own.settings, last.settings).length === 0;
-  const wanted = isLike && !hasBucket(settings) ? { ...own, accepted: last.fingerprint } : own;
-  const key = `${wanted.fingerprint} ${wanted.dir}`;
+  const settings = withGuards(named, readEndpoint(real)?.settings ?? {});
+  const wanted = { dir: real, settings, named, installation: findInstallation() };
+  const key = `${fingerprintOf({ ...wanted, env: process.env }, "")} ${Object.keys(named).sort().join()} ${real}`;
   const known = attachments.get(key);
-  const attachment = known?.isCurrent() ? known : new Attachment(wanted, false);
+  const attachment = known?.isCurrent() ? known : new Attachment(wanted);
   attachments.set(key, attachment);
   return attachment.use();
 }
@@ -48,18 +53,13 @@ export async function attach(dir: string, settings: Settings): Promise<Use> {
 /** For the command. It takes any node, and starts a stopped one with its last settings. @throws SlctError */
 export async function visit(dir: string): Promise<Use> {
   const real = openFolder(dir);
-  return new Attachment(wantedOf(real, readEndpoint(real)?.settings ?? {}), true).use();
-}
-
-function wantedOf(dir: string, settings: Settings): Wanted {
-  const installation = findInstallation();
-  return { dir, settings, installation, fingerprint: fingerprintOf(installation.release, settings, process.env) };
+  const settings = readEndpoint(real)?.settings ?? {};
+  return new Attachment({ dir: real, settings, named: undefined, installation: findInstallation() }).use();
 }
 
 class Attachment {
   readonly #wanted: Wanted;
-  readonly #isGuest: boolean;
-  readonly #users = new Set<{ onMove?: (endpoint: string) => void }>();
+  readonly #users = new Set<{ follower?: Follower }>();
   readonly #closed = new AbortController();
   readonly #first: Promise<Connection>;
   /** The connection, or the attempt to get one. It never rejects. */
@@ -67,11 +67,13 @@ class Attachment {
   /** The latest connection, which may have ended. */
   #last: Connection | undefined;
   #isBroken = false;
+  #address: Address | undefined;
+  /** The settings of the first node. */
+  #taken: Settings | undefined;
 
-  constructor(wanted: Wanted, isGuest: boolean) {
+  constructor(wanted: Wanted) {
     this.#wanted = wanted;
-    this.#isGuest = isGuest;
-    this.#first = reach(wanted, { isGuest, replaces: !isGuest, deferMs: 0 });
+    this.#first = reach(wanted, { replaces: wanted.named !== undefined, deferMs: 0 });
     this.#next = this.#first.catch(() => undefined);
     void this.#keep();
   }
@@ -79,11 +81,11 @@ class Attachment {
   /** Whether another call of `embed` with the same options can share it. */
   isCurrent(): boolean {
     if (this.#isBroken || this.#closed.signal.aborted) return false;
-    return this.#last === undefined || (this.#last.isAsked && this.#hasSameFolder());
+    return this.#last === undefined || (!this.#last.isOther && this.#hasSameFolder());
   }
 
   async use(): Promise<Use> {
-    const user: { onMove?: (endpoint: string) => void } = {};
+    const user: { follower?: Follower } = {};
     this.#users.add(user);
     const first = await this.#first;
     let closing: Promise<void> | undefined;
@@ -91,7 +93,14 @@ class Attachment {
       token: first.endpoint.token,
       isKept: first.isKept,
       endpoint: () => urlOf((this.#last ?? first).endpoint),
-      onMove: (listener) => void (user.onMove = listener),
+      follow: (follower) => {
+        user.follower = follower;
+        follower(this.#address);
+      },
+      lookAgain: () => {
+        const last = closing && readEndpoint(this.#wanted.dir);
+        if (last?.token === first.endpoint.token) user.follower?.(addressOf(last));
+      },
       close: () => (closing ??= this.#leave(user)),
     };
   }
@@ -105,16 +114,23 @@ class Attachment {
 
   async #keep(): Promise<void> {
     for (let connection = await this.#next; connection !== undefined; connection = await this.#next) {
-      const hasMoved = this.#last !== undefined && this.#last.endpoint.port !== connection.endpoint.port;
+      this.#taken ??= connection.endpoint.settings;
       this.#last = connection;
       this.#isBroken = false;
-      if (hasMoved) for (const user of this.#users) user.onMove?.(urlOf(connection.endpoint));
-      if (!connection.isAsked && !this.#isGuest) this.#warnOfOthers(connection);
-      const isNext = await connection.ended;
+      this.#moveTo(addressOf(connection.endpoint));
+      if (connection.isOther) this.#warnOfOthers(connection);
+      await connection.left;
       this.#isBroken = true;
+      this.#moveTo(undefined);
+      const isNext = await connection.ended;
       this.#next = this.#restart(isNext ? 0 : deferMs);
     }
     this.#isBroken = true;
+  }
+
+  #moveTo(address: Address | undefined): void {
+    this.#address = address;
+    for (const user of this.#users) user.follower?.(address);
   }
 
   /** It tries as long as the program runs, because a disk may get room again. It warns once about each cause. */
@@ -127,7 +143,7 @@ class Attachment {
           warn(`${this.#wanted.dir} was deleted or replaced, so its node has ended. Call embed again for a new one.`);
           return undefined;
         }
-        return await reach(this.#wanted, { isGuest: this.#isGuest, replaces: false, deferMs });
+        return await reach(this.#wanted, { taken: this.#taken, replaces: false, deferMs });
       } catch (error) {
         const { message } = error as Error;
         if (message !== warned) warn(message);

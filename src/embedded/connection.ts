@@ -7,10 +7,14 @@ import { receive, send, type ToProgram } from "./messages.js";
 
 export interface Connection {
   readonly endpoint: Endpoint;
-  /** The node has the options and the release that this program asks for. */
+  /** The node has the fingerprint that this program asks for. */
   readonly isAsked: boolean;
-  /** For the command: a program kept the node alive when this connection began. */
+  /** The program has asked for another node. */
+  readonly isOther: boolean;
+  /** For a guest: a program kept the node alive when this connection began. */
   readonly isKept: boolean;
+  /** Resolves when the node begins to stop, or has ended. From then on another process may have its port. */
+  readonly left: Promise<void>;
   /** Resolves when the process of the node has ended. True: this program should start the next one at once. */
   readonly ended: Promise<boolean>;
   /** Resolves when the node has let the program go, or has ended because nobody else uses it. */
@@ -19,8 +23,10 @@ export interface Connection {
 
 export interface Request {
   readonly dir: string;
-  readonly fingerprint: string | undefined;
+  /** Gives the fingerprint to ask this node for. Default: none, as a guest. */
+  readonly claim?: (endpoint: Endpoint) => string | undefined;
   readonly replaces: boolean;
+  readonly main?: string;
   /** The longest wait for a node that is starting or stopping. */
   readonly waitMs: number;
 }
@@ -34,15 +40,21 @@ const proofMsMax = 2000;
 const closeMsMax = 30_000;
 
 /** Resolves when the node serves. From then on the connection does not keep the program alive. */
-export function openConnection({ dir, fingerprint, replaces, waitMs }: Request): Promise<Connection | Missed> {
+export function openConnection({ dir, claim, replaces, main, waitMs }: Request): Promise<Connection | Missed> {
   const endpoint = readEndpoint(dir);
   if (endpoint === undefined) return Promise.resolve("absent");
   const { port, key, proof } = endpoint.control;
+  const fingerprint = claim?.(endpoint);
   const socket = connect({ port, host: "127.0.0.1", timeout: proofMsMax }).on("timeout", () => socket.destroy());
-  send(socket, { kind: "hello", key, dir, fingerprint, replaces });
+  send(socket, { kind: "hello", key, dir, fingerprint, replaces, main });
   let isKnown = false;
   let isNext = false;
   const ended = new Promise<boolean>((resolve) => socket.once("close", () => resolve(isNext)));
+  let onStopping = () => {};
+  const left = new Promise<void>((resolve) => {
+    onStopping = resolve;
+    socket.once("close", resolve);
+  });
   const close = async () => {
     send(socket.ref().setTimeout(closeMsMax), { kind: "close" });
     await ended;
@@ -58,10 +70,13 @@ export function openConnection({ dir, fingerprint, replaces, waitMs }: Request):
         process.emitWarning(`The node of ${dir}: ${message.text}`, "SlctWarning");
       } else if (message.kind === "stopping") {
         isNext = message.isNext;
+        onStopping();
       } else if (message.kind === "serving") {
-        isNext = message.isAsked;
+        const { isAsked, isKept = false } = message;
+        const isOther = fingerprint !== undefined && !isAsked;
+        isNext = isAsked;
         socket.setTimeout(0).unref();
-        resolve({ endpoint, isAsked: message.isAsked, isKept: message.isKept === true, ended, close });
+        resolve({ endpoint, isAsked, isOther, isKept, left, ended, close });
       }
     });
   });

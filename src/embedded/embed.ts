@@ -3,7 +3,7 @@
  *
  * This file and its imports run inside the user's program, and may be bundled with it. So they load no code of the node.
  */
-import { createClient, type Client, type ClientOptions } from "../../sdk/client.js";
+import { createClient, type Client, type ClientOptions, type RetryOptions } from "../../sdk/client.js";
 import { moveClient } from "../../sdk/client/target.js";
 import { attach } from "./attachment.js";
 import { defaultDir } from "./folder.js";
@@ -25,7 +25,7 @@ export interface Embedded {
   readonly client: Client;
   /** The current base URL of the node, for other clients. */
   readonly endpoint: string;
-  /** The token that the node demands. It has all rights. */
+  /** The token for other clients. It has all rights. */
   readonly token: string;
   /**
    * Stops the node in order, unless another program or another call of `embed` still uses it. Stop your workers first.
@@ -36,7 +36,8 @@ export interface Embedded {
 
 /**
  * Finds the node of a folder, or starts it as a child process. It starts the node again after a crash, and does not keep
- * the program alive. A running node with other options, or of another release, is replaced.
+ * the program alive. A running node with other options, key files or credentials, or from another installation, is
+ * replaced. A call without options of a node takes the running one as it is.
  * ```ts
  * const { client } = await embed({ dir: ".slct-data" });
  * worker({ workflows: [order], client });
@@ -48,8 +49,13 @@ export async function embed(options: EmbedOptions = {}): Promise<Embedded> {
   const { dir = defaultDir, client: clientOptions, ...nodeOptions } = options;
   const use = await attach(dir, settingsOf(nodeOptions));
   try {
-    const client = createClient({ ...clientOptions, endpoints: use.endpoint(), token: use.token });
-    use.onMove((endpoint) => moveClient(client, endpoint));
+    const onRetry: RetryOptions["onRetry"] = (error) => {
+      use.lookAgain();
+      clientOptions?.retry?.onRetry?.(error);
+    };
+    const retry = { ...clientOptions?.retry, onRetry };
+    const client = createClient({ ...clientOptions, retry, endpoints: use.endpoint(), token: use.token });
+    use.follow((address) => moveClient(client, address));
     const embedded = { client, close: use.close };
     // These two are not enumerable, so that a log line with the whole object does not show the token.
     return Object.defineProperties(embedded, {

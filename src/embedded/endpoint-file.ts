@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { readIfThere, replaceFile } from "../../cluster/disk/directory.js";
+import type { Address } from "../../sdk/client/target.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import { fileNames } from "./folder.js";
 import type { Settings } from "./settings.js";
@@ -22,6 +23,13 @@ export interface Endpoint {
   /** With these the command starts the node, and `slct init --from` copies them. */
   readonly settings: Settings;
   readonly fingerprint?: string;
+  /** Of the fingerprint. A node of 0.4.0 has none. */
+  readonly salt?: string | undefined;
+  /**
+   * A token that ends with this process, so it is of no use to a later process at the same port. The clients that follow
+   * the node send it in place of `token`. A node of 0.4.0 has none.
+   */
+  readonly processToken?: string;
   readonly control: Control;
 }
 
@@ -32,6 +40,11 @@ export interface Control {
   readonly key: string;
   /** The node responds with it. Another process that has taken the port does not know it. */
   readonly proof: string;
+}
+
+/** Where a client reaches the current process of the node. */
+export function addressOf(endpoint: Endpoint): Address {
+  return { endpoint: urlOf(endpoint), token: endpoint.processToken ?? endpoint.token };
 }
 
 export function urlOf({ port }: Pick<Endpoint, "port">): string {

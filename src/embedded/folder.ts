@@ -3,7 +3,7 @@
  * other folders.
  */
 import { randomBytes } from "node:crypto";
-import { accessSync, constants, existsSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { ownValuesName } from "../../cluster/disk/directory.js";
 import { checkFinished, identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
@@ -91,6 +91,19 @@ export function problemOf(dir: string): string | undefined {
 export function isEmbedded(dir: string): boolean {
   const hasNode = [identityName, fileNames.endpoint].some((name) => existsSync(join(dir, name)));
   return hasNode && problemOf(dir) === undefined;
+}
+
+/** A start writes a few small files, and a table of the last changes. */
+const startBytes = 1024 * 1024;
+
+export function isDiskFull(dir: string): boolean {
+  try {
+    const { blocks, bavail, bsize, files, ffree } = statfsSync(dir);
+    // Some file systems count neither.
+    return (blocks > 0 && bavail * bsize < startBytes) || (files > 0 && ffree === 0);
+  } catch {
+    return false;
+  }
 }
 
 /** A node that root starts there would write files that the owner's program cannot read. */

@@ -2,31 +2,24 @@
  * Starts the process of an embedded node. It may lose the race for the folder's lock, and then ends at once.
  */
 import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { closeSync, fstatSync, openSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import type { Wanted } from "./claim.js";
+import { fingerprintOf, saltVariable } from "./fingerprint.js";
 import { fileNames } from "./folder.js";
-import type { Installation } from "./installation.js";
 import { lastLine, rotateLog } from "./log-file.js";
 import { exitLocked } from "./messages.js";
-import { environmentOf, type Settings } from "./settings.js";
-
-/** The node that a program asks for. */
-export interface Wanted {
-  /** Without symbolic links. */
-  readonly dir: string;
-  readonly settings: Settings;
-  readonly installation: Installation;
-  readonly fingerprint: string;
-  /** The fingerprint of another node that will do if it runs. */
-  readonly accepted?: string | undefined;
-}
+import { environmentOf } from "./settings.js";
 
 /** `locked`: another node has the folder. */
 export type Launched =
   { readonly kind: "serving" | "locked" | "late" } | { readonly kind: "failed"; readonly reason: string };
 
 /** Resolves when the node serves or has ended, or after `waitMs`. From then on it does not keep the program alive. */
-export async function launch({ dir, settings, installation, fingerprint }: Wanted, waitMs: number): Promise<Launched> {
+export async function launch({ dir, settings, installation }: Wanted, waitMs: number): Promise<Launched> {
+  const salt = randomBytes(16).toString("hex");
+  const fingerprint = fingerprintOf({ installation, settings, env: process.env }, salt);
   const logFile = join(dir, fileNames.log);
   rotateLog(logFile);
   const log = openSync(logFile, "a", 0o600);
@@ -36,7 +29,8 @@ export async function launch({ dir, settings, installation, fingerprint }: Wante
     detached: true,
     windowsHide: true,
     stdio: ["ignore", "pipe", log],
-    env: environmentOf(settings, process.env),
+    cwd: dirname(dir),
+    env: { ...environmentOf(settings, process.env), [saltVariable]: salt },
   });
   closeSync(log);
   let timer: NodeJS.Timeout | undefined;

@@ -12,10 +12,12 @@ export type ToNode =
       readonly key: string;
       /** A copy of a folder has the same `endpoint.json`, but must get its own node. */
       readonly dir: string;
-      /** Of the node that the program asks for. The command has none: it takes any node. */
+      /** Of the node that the program asks for. A guest has none: it takes the node as it is. */
       readonly fingerprint: string | undefined;
       /** A node with another fingerprint must stop. */
       readonly replaces: boolean;
+      /** The program of a node in the installation of this program. */
+      readonly main?: string | undefined;
     }
   | { readonly kind: "close" };
 

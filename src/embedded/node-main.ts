@@ -15,6 +15,7 @@ import { newToken } from "../cli/token.js";
 import type { Embedding } from "../program.js";
 import { idleSignals } from "../signals.js";
 import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
+import { saltVariable } from "./fingerprint.js";
 import { fileNames, newClusterId, nodeId, problemOf } from "./folder.js";
 import { findInstallation } from "./installation.js";
 import { rotateLog } from "./log-file.js";
@@ -29,6 +30,7 @@ const watchMs = 200;
 /** The node is alone, so it opens no port for peers. */
 const noLinks: OpenLinks = () => Promise.resolve({ ...closedLinks, close: async () => {}, queuedBytes: () => 0 });
 
+const [, main = ""] = process.argv;
 const [dir = "", fingerprint = ""] = process.argv.splice(2);
 process.umask(0o077);
 for (const signal of idleSignals) process.on(signal, () => undefined);
@@ -39,7 +41,12 @@ try {
   process.stdout.write("\n");
 } catch (error) {
   if (error instanceof StorageError && error.kind === "in_use") process.exit(exitLocked);
-  process.stdout.write((error as Error).message, () => process.exit(exitFailed));
+  process.stdout.write(reasonOf(error as Error), () => process.exit(exitFailed));
+}
+
+/** The message of LevelDB is general, and its cause names the file and the fault. */
+function reasonOf({ message, cause }: Error): string {
+  return cause instanceof Error && !message.includes(cause.message) ? `${message}: ${reasonOf(cause)}` : message;
 }
 
 async function run(): Promise<void> {
@@ -57,7 +64,10 @@ async function run(): Promise<void> {
     ...["--port", String(endpoint.port), "--tokens-file", join(dir, fileNames.tokens), "--drain-ms", "0"],
   );
   const values = placeValues(endpoint.settings);
-  setInterval(() => watchFolder(endpoint), watchMs);
+  setInterval(() => {
+    watchFolder(endpoint);
+    if (!existsSync(main)) users.onUninstalled();
+  }, watchMs);
   const { runProgram } = await import("../program.js");
   // With only one token the lines of changes tell nothing, and they would push all others out of the log.
   const stop = await runProgram({
@@ -89,6 +99,7 @@ function placeValues(settings: Settings): Pick<Embedding, "olderValues" | "value
 async function takeFolder(users: Users): Promise<Endpoint> {
   const before = readEndpoint(dir);
   const settings = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith("SLCT_")));
+  const processToken = newToken("embedded", { admin: true }).Token;
   const endpoint: Endpoint = {
     release: findInstallation().release,
     pid: process.pid,
@@ -97,10 +108,13 @@ async function takeFolder(users: Users): Promise<Endpoint> {
     token: before?.token ?? newToken("embedded", { admin: true }).Token,
     settings: settings as Settings,
     fingerprint,
+    salt: process.env[saltVariable],
+    processToken,
     control: await users.listen(),
   };
   writeEndpoint(dir, endpoint);
-  replaceFile(join(dir, fileNames.tokens), `embedded admin ${hashOf(endpoint.token)}\n`);
+  const lines = [endpoint.token, processToken].map((token) => `embedded admin ${hashOf(token)}\n`);
+  replaceFile(join(dir, fileNames.tokens), lines.join(""));
   if (!existsSync(join(dir, ".gitignore"))) writeFileSync(join(dir, ".gitignore"), "*\n");
   return endpoint;
 }

@@ -4,14 +4,16 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { SlctError } from "../../sdk/values/errors.js";
+import { claimOf, namesNoOptions, type Wanted } from "./claim.js";
 import { openConnection, type Connection } from "./connection.js";
-import { readEndpoint } from "./endpoint-file.js";
-import { fileNames, hasOtherOwner, withOwnAdvice } from "./folder.js";
-import { launch, type Wanted } from "./launch.js";
+import { readEndpoint, type Endpoint } from "./endpoint-file.js";
+import { fileNames, hasOtherOwner, isDiskFull, withOwnAdvice } from "./folder.js";
+import { launch, type Launched } from "./launch.js";
+import type { Settings } from "./settings.js";
 
 export interface Manner {
-  /** The command takes any node, and asks for none. */
-  readonly isGuest: boolean;
+  /** The settings of the first node that this program has used. */
+  readonly taken?: Settings | undefined;
   /** Whether to stop a node with other options. It happens at most once, so two programs cannot fight for ever. */
   readonly replaces: boolean;
   /** Another program has this long to start the node. */
@@ -23,25 +25,27 @@ const startMsMax = 60_000;
 const pauseMs = { first: 25, max: 1000 } as const;
 
 /** @throws SlctError `unreachable` */
-export async function reach(wanted: Wanted, { isGuest, replaces, deferMs }: Manner): Promise<Connection> {
-  const { dir } = wanted;
+export async function reach(wanted: Wanted, { taken, replaces, deferMs }: Manner): Promise<Connection> {
+  const { dir, installation } = wanted;
+  const claim = (node: Endpoint) => claimOf({ ...wanted, taken, env: process.env }, node);
   const isForeign = hasOtherOwner(dir);
   const beganMs = performance.now();
   const leftMs = () => beganMs + startMsMax - performance.now();
   const failure = (what: string) =>
     new SlctError("unreachable", `The node of ${dir} ${what}. Its log: ${join(dir, fileNames.log)}`);
+  replaces &&= !isForeign;
+  if (replaces && namesNoOptions(wanted)) replaces = await isStaleAndIdle(dir, claim);
   let isLocked = false;
   for (let waitMs: number = pauseMs.first; leftMs() > 0; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
-    const isAccepted = wanted.accepted !== undefined && wanted.accepted === readEndpoint(dir)?.fingerprint;
-    const fingerprint = isGuest ? undefined : isAccepted ? wanted.accepted : wanted.fingerprint;
-    const found = await openConnection({ dir, fingerprint, replaces: replaces && !isForeign, waitMs: leftMs() });
+    const { main } = installation;
+    const found = await openConnection({ dir, claim, replaces, main, waitMs: leftMs() });
     if (typeof found !== "string") return found;
     if (found === "replaced") replaces = false;
     if (performance.now() - beganMs >= deferMs && leftMs() > 0) {
-      const who = isGuest ? "the command" : "the program";
+      const who = wanted.named === undefined ? "the command" : "the program";
       if (isForeign) throw failure(`does not run, and its files belong to another user. Run ${who} as that user`);
-      const launched = await launch(wanted, leftMs());
-      if (launched.kind === "failed") throw failure(`cannot start: ${withOwnAdvice(launched.reason)}`);
+      const launched = await launch(wanted, leftMs()).catch(failedLaunch);
+      if (launched.kind === "failed") throw failure(`cannot start: ${explained(dir, launched.reason)}`);
       isLocked = launched.kind === "locked";
       if (launched.kind === "serving") continue;
     }
@@ -50,4 +54,24 @@ export async function reach(wanted: Wanted, { isGuest, replaces, deferMs }: Mann
   const pid = readEndpoint(dir)?.pid ?? "unknown";
   const holder = `: another process (pid ${pid}) has the folder and does not answer. It may be frozen, or in another container`;
   throw failure(`did not start within ${startMsMax / 1000} s${isLocked ? holder : ""}`);
+}
+
+/** A program without options replaces only a node whose code or files have changed, and that no other program keeps. */
+async function isStaleAndIdle(dir: string, claim: (node: Endpoint) => string | undefined): Promise<boolean> {
+  const node = readEndpoint(dir);
+  if (node === undefined || [undefined, node.fingerprint].includes(claim(node))) return false;
+  const visit = await openConnection({ dir, replaces: false, waitMs: startMsMax });
+  if (typeof visit === "string") return false;
+  await visit.close();
+  return !visit.isKept;
+}
+
+/** The log of the node could not be opened. */
+function failedLaunch(error: unknown): Launched {
+  return { kind: "failed", reason: (error as Error).message };
+}
+
+/** On a full disk the node cannot write its log, and its database gives only a general error. */
+function explained(dir: string, reason: string): string {
+  return isDiskFull(dir) ? `its disk is full. Free some space. The start ended with: ${reason}` : withOwnAdvice(reason);
 }

@@ -1,7 +1,6 @@
 /**
  * The options that a program gives to its node: their check, and the environment in which they reach the node.
  */
-import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { nearest } from "../../protocol/near.js";
@@ -23,7 +22,7 @@ export type NodeOptions = {
 /** Options as the variables of a node, such as `SLCT_PORT`. */
 export type Settings = Readonly<Record<string, string>>;
 
-type Environment = Readonly<Record<string, string | undefined>>;
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** @throws SlctError `bad_request` with all problems. A running node is never replaced for options that fail here */
 export function settingsOf(given: Readonly<Record<string, unknown>>): Settings {
@@ -96,15 +95,6 @@ export function differences(one: Settings, other: Settings): string[] {
   return Object.keys(options).filter((name) => one[variableOf(name)] !== other[variableOf(name)]);
 }
 
-/** Equal for two programs that ask for the same node. With a bucket, new credentials need a new node too. */
-export function fingerprintOf(release: string, settings: Settings, env: Environment): string {
-  const credentials = Object.entries(env).filter(([name]) => hasBucket(settings) && name.startsWith("AWS_"));
-  const sorted = [...Object.entries(settings), ...credentials].map((entry) => JSON.stringify(entry)).sort();
-  return createHash("sha256")
-    .update([release, ...sorted].join("\n"))
-    .digest("hex");
-}
-
 export function hasBucket(settings: Settings): boolean {
   return Object.values(settings).some((value) => value.startsWith("s3:"));
 }
@@ -112,7 +102,13 @@ export function hasBucket(settings: Settings): boolean {
 /** Variables for clients, and those with which debuggers, loaders, `node --watch` and `node:cluster` take over a process. */
 const ofProgram = /^(SLCT_|NODE_(OPTIONS|CHANNEL_\w+|UNIQUE_ID|V8_COVERAGE)$|WATCH_REPORT_DEPENDENCIES$)/;
 
+/** The node has another working directory, because that of the program may be deleted with its deployment. */
+const ofPath = /^(AWS_\w+_FILE|NODE_EXTRA_CA_CERTS|SSL_CERT_FILE)$/;
+
 /** The environment of the node: that of the program, in which the settings replace all `SLCT_*` variables. */
 export function environmentOf(settings: Settings, env: Environment): Environment {
-  return { ...Object.fromEntries(Object.entries(env).filter(([name]) => !ofProgram.test(name))), ...settings };
+  const passed: Record<string, string | undefined> = {};
+  for (const [name, value] of Object.entries(env))
+    if (!ofProgram.test(name)) passed[name] = value && ofPath.test(name) ? resolve(value) : value;
+  return { ...passed, ...settings };
 }

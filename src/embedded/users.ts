@@ -6,12 +6,13 @@
  */
 import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import type { LogListener } from "../process.js";
 import type { Control } from "./endpoint-file.js";
 import { receive, send, type ToNode } from "./messages.js";
 
-/** `owner`: it asked for this node. `other`: it asked for other options. `guest`: the command, which takes any node. */
+/** `owner`: it asked for this node. `other`: it asked for other options. `guest`: it takes the node as it is. */
 export type Role = "owner" | "other" | "guest";
 
 /** A program that restarts within this time finds its node again. */
@@ -32,6 +33,7 @@ export function isWanted(roles: readonly Role[]): boolean {
 interface User {
   readonly role: Role;
   readonly replaces: boolean;
+  readonly main: string | undefined;
 }
 
 export class Users {
@@ -67,7 +69,14 @@ export class Users {
 
   /** The shutdown has begun, perhaps by a signal. Programs that come now wait for the next node. */
   onStopping(): void {
-    this.#isStopping = true;
+    if (!this.#isStopping) this.#announceStop(this.#withRole("owner"));
+  }
+
+  /** The node cannot load the rest of its code. It keeps serving until a program has another installation to start it from. */
+  onUninstalled(): void {
+    const able = [...this.#users].filter(([, { role, main }]) => role === "other" && main && existsSync(main));
+    const next = able.map(([socket]) => socket);
+    if (next.length > 0) this.#end("its installation was deleted", next);
   }
 
   /** Nobody reads the log of an embedded node, so its programs are told of what needs a person. */
@@ -97,9 +106,9 @@ export class Users {
     // The time of a comparison of hashes tells nothing about the key.
     const hasKey = message.kind === "hello" && hash("sha256", `${message.key}`) === hash("sha256", key);
     if (!hasKey || message.dir !== this.#node.dir) return void socket.destroy();
-    const { fingerprint, replaces } = message;
+    const { fingerprint, replaces, main } = message;
     const role = fingerprint === undefined ? "guest" : fingerprint === this.#node.fingerprint ? "owner" : "other";
-    const user = { role, replaces } as const;
+    const user = { role, replaces, main } as const;
     this.#users.set(socket.setTimeout(0), user);
     this.#connections.add(socket);
     send(socket, { kind: "known", proof });
@@ -109,7 +118,7 @@ export class Users {
 
   #admit(socket: Socket, { role, replaces }: User): void {
     if (this.#stop === undefined || this.#isStopping) return;
-    if (role === "other" && replaces) return this.#end("a program asks for other options or another release", [socket]);
+    if (role === "other" && replaces) return this.#end("a program asks for other options, files or code", [socket]);
     for (const text of this.#alarms.values()) send(socket, { kind: "warning", text });
     const isKept = role === "guest" && [...this.#users.values()].some((user) => user.role === "owner");
     send(socket, { kind: "serving", isAsked: role === "owner", ...(isKept && { isKept }) });
@@ -118,7 +127,7 @@ export class Users {
   /** If the node stops, the connection stays open, so that the program can wait for the end of the process. */
   #release(socket: Socket): void {
     this.#users.delete(socket);
-    if (!this.#isWanted()) this.#end("its program has closed it", this.#others());
+    if (!this.#isWanted()) this.#end("its program has closed it", this.#withRole("other"));
     if (!this.#isStopping) socket.end();
   }
 
@@ -127,7 +136,7 @@ export class Users {
       clearTimeout(this.#idle);
       this.#idle = undefined;
     } else if (this.#stop !== undefined) {
-      this.#idle ??= setTimeout(() => this.#end("its programs have ended", this.#others()), idleMs);
+      this.#idle ??= setTimeout(() => this.#end("its programs have ended", this.#withRole("other")), idleMs);
     }
   }
 
@@ -135,15 +144,20 @@ export class Users {
     return isWanted([...this.#users.values()].map(({ role }) => role));
   }
 
-  #others(): Socket[] {
-    return [...this.#users].filter(([, { role }]) => role === "other").map(([socket]) => socket);
+  #withRole(role: Role): Socket[] {
+    return [...this.#users].filter(([, user]) => user.role === role).map(([socket]) => socket);
   }
 
   /** @param next the programs that start the next node */
   #end(reason: string, next: readonly Socket[]): void {
     if (this.#isStopping || this.#stop === undefined) return;
+    this.#announceStop(next);
+    this.#stop(reason);
+  }
+
+  /** The port closes long before the process ends, so the programs must stop using it now. */
+  #announceStop(next: readonly Socket[]): void {
     this.#isStopping = true;
     for (const socket of this.#users.keys()) send(socket, { kind: "stopping", isNext: next.includes(socket) });
-    this.#stop(reason);
   }
 }

@@ -4,12 +4,14 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { openIdentity } from "../../cluster/disk/identity.js";
+import { claimOf } from "../../src/embedded/claim.js";
 import { embed } from "../../src/embedded/embed.js";
 import { readEndpoint } from "../../src/embedded/endpoint-file.js";
+import { fingerprintOf, type Recipe } from "../../src/embedded/fingerprint.js";
 import { isEmbedded, problemOf } from "../../src/embedded/folder.js";
 import { lastLine } from "../../src/embedded/log-file.js";
 import { newEmbeddedNode } from "../../src/embedded/new-node.js";
-import { fingerprintOf, settingsOf } from "../../src/embedded/settings.js";
+import { settingsOf, type Settings } from "../../src/embedded/settings.js";
 import { isWanted } from "../../src/embedded/users.js";
 
 function folderWith(files: Readonly<Record<string, string>> = {}): string {
@@ -45,14 +47,70 @@ describe("options", () => {
   ])("%j is refused", (given, problem) => {
     expect(() => settingsOf(given)).toThrow(problem);
   });
+});
 
-  test("have a fingerprint, in which credentials count only with a bucket", () => {
-    const [plain, bucket] = [{ A: "1", B: "2" }, { A: "s3://bucket" }];
-    const base = fingerprintOf("1.0.0", plain, {});
-    expect(fingerprintOf("1.0.0", { B: "2", A: "1" }, { AWS_REGION: "x", HOME: "/" })).toBe(base);
-    expect(fingerprintOf("1.0.1", plain, {})).not.toBe(base);
-    expect(fingerprintOf("1.0.0", { A: "1" }, {})).not.toBe(base);
-    expect(fingerprintOf("1.0.0", bucket, { AWS_REGION: "x" })).not.toBe(fingerprintOf("1.0.0", bucket, {}));
+describe("a running node", () => {
+  const bucket = { SLCT_BACKUP_TO: "s3://bucket" };
+  const keys = { AWS_ACCESS_KEY_ID: "server" };
+
+  /** A node that reads a file of each kind. */
+  function stage() {
+    const dir = folderWith({ main: "code", other: "code", backup: "1", secrets: "1", ca: "1", profiles: "1" });
+    const [backup, secrets] = [join(dir, "backup"), join(dir, "secrets")];
+    const guards = { ...bucket, SLCT_BACKUP_KEY_FILE: backup };
+    const recipe: Recipe = {
+      installation: { release: "1.0.0", main: join(dir, "main") },
+      settings: { ...guards, SLCT_CALLBACK_SECRETS_FILE: secrets },
+      env: { NODE_EXTRA_CA_CERTS: join(dir, "ca"), AWS_SHARED_CREDENTIALS_FILE: join(dir, "profiles") },
+    };
+    const node = { settings: recipe.settings, salt: "salt", fingerprint: fingerprintOf(recipe, "salt") };
+    const roleOf = (named: Settings | undefined, own: Partial<Recipe> = {}, taken?: Settings) => {
+      const claim = claimOf({ dir, ...recipe, settings: { ...guards, ...named }, named, taken, ...own }, node);
+      if (claim === undefined) return "guest";
+      return claim === node.fingerprint ? "owner" : "other";
+    };
+    return { dir, recipe, node, roleOf };
+  }
+
+  test.each(["main", "backup", "secrets", "ca", "profiles"])("is stale when its file %s changes", (name) => {
+    const { dir, recipe, roleOf } = stage();
+    expect(roleOf(recipe.settings)).toBe("owner");
+    writeFileSync(join(dir, name), "2");
+    expect(roleOf(recipe.settings)).toBe("other");
+    expect(roleOf({})).toBe(["ca", "profiles"].includes(name) ? "guest" : "other");
+    expect(roleOf(undefined)).toBe("guest");
+  });
+
+  test("is taken or not, by the options, the credentials and the installation of a program", () => {
+    const { dir, recipe, roleOf } = stage();
+    const { settings, installation, env } = recipe;
+    const withoutBucket = { SLCT_CALLBACK_SECRETS_FILE: join(dir, "secrets") };
+    expect({
+      otherVariables: roleOf(settings, { env: { ...env, LANG: "C" } }),
+      otherCredentials: roleOf(settings, { env: keys }),
+      otherCredentialsWithoutBucket: roleOf(withoutBucket, { env: keys }),
+      otherOptions: roleOf({ ...settings, SLCT_PORT: "1" }),
+      otherRelease: roleOf(settings, { installation: { ...installation, release: "1.0.1" } }),
+      otherFolder: roleOf(settings, { installation: { ...installation, main: join(dir, "other") } }),
+      noOptions: roleOf({}, { env: keys }),
+      noOptionsAfterAnotherNode: roleOf({}, {}, {}),
+    }).toEqual({
+      otherVariables: "owner",
+      otherCredentials: "other",
+      otherCredentialsWithoutBucket: "guest",
+      otherOptions: "other",
+      otherRelease: "other",
+      otherFolder: "other",
+      noOptions: "guest",
+      noOptionsAfterAnotherNode: "other",
+    });
+  });
+
+  test("has a fingerprint that needs its salt, and in which credentials count only with a bucket", () => {
+    const { recipe, node } = stage();
+    for (const part of fingerprintOf(recipe, "guess").split(".")) expect(node.fingerprint).not.toContain(part);
+    const plain = { ...recipe, settings: {} };
+    expect(fingerprintOf({ ...plain, env: keys }, "salt")).toBe(fingerprintOf(plain, "salt"));
   });
 });
 

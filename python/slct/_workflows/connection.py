@@ -8,8 +8,8 @@ from typing import cast
 import httpx
 
 from .._errors import SlctError
-from .._settings import Settings
-from .._unreachable import unreachable
+from .._settings import Address, Settings
+from .._unreachable import not_running, unreachable
 from .responses import ResponseReader
 
 CONNECT_MAX = 3.0
@@ -22,9 +22,11 @@ class Connection(asyncio.Protocol):
     def __init__(self, endpoint: str, settings: Settings, worker: str) -> None:
         self._endpoint = endpoint
         self._settings = settings
-        self._url = httpx.URL(settings.locate(endpoint))
+        self._address = settings.locate(endpoint)
+        address = self._address or Address(endpoint, "")
+        self._url = httpx.URL(address.url)
         self._prefix = self._url.raw_path.rstrip(b"/")
-        token = f"Authorization: Bearer {settings.token}\r\n" if settings.token else ""
+        token = f"Authorization: Bearer {address.token}\r\n" if address.token else ""
         host = self._url.netloc.decode()
         self._head = f"Host: {host}\r\nSlct-Worker: {worker}\r\n{token}Content-Type: application/json\r\n".encode()
         self._transport: asyncio.Transport | None = None
@@ -37,6 +39,8 @@ class Connection(asyncio.Protocol):
         self.is_closed = False
 
     async def open(self) -> None:
+        if self._address is None or self._address != self._settings.locate(self._endpoint):
+            raise not_running(self._endpoint).error
         url, loop = self._url, asyncio.get_running_loop()
         tls = self._settings.tls if url.scheme == "https" else None
         try:
@@ -86,7 +90,9 @@ class Connection(asyncio.Protocol):
         except (ValueError, LookupError, TypeError) as error:
             self._fail(f"its response is not the service's: {error!r}", "bad_answer")
             return
-        if response.is_complete:
+        if self._settings.is_outdated(self._endpoint, response.status):
+            self._fail("the embedded node has stopped")
+        elif response.is_complete:
             self._ended.set_result(None)
             if response.headers.get("connection", "").lower() == "close":
                 self.close()

@@ -140,6 +140,21 @@ test("a program that omits the options that guard the data gets those of the fol
   expect(endpointOf(dir).settings).toEqual(settings);
 });
 
+test("a program without options takes the node as it is, unless that is stale and no program keeps it", async () => {
+  const { project, dir } = newProject();
+  const backupKeyFile = join(project, "keys");
+  writeFileSync(backupKeyFile, "a".repeat(64));
+  const server = await embedded({ dir, waitsMax: 77, backupKeyFile });
+  const script = await embedded({ dir });
+  await server.close();
+  expect([await isServed(script), startsOf(dir)]).toEqual([true, 1]);
+
+  writeFileSync(backupKeyFile, "b".repeat(64));
+  await embedded({ dir });
+  expect([startsOf(dir), endpointOf(dir).settings]).toEqual([2, { SLCT_BACKUP_KEY_FILE: backupKeyFile }]);
+  expect(await Promise.all([server, script].map(isServed))).toEqual([true, true]);
+});
+
 test("programs with different options that start together all get a node", async () => {
   const { dir } = newProject();
   const all = await Promise.all([1001, 1002, 1003].map((waitsMax) => embedded({ dir, waitsMax })));
@@ -174,9 +189,20 @@ test("when something takes the port of a killed node, the client and its worker 
   expect(await (await node.client.start(twice, 1)).result()).toBe(2);
   const before = endpointOf(dir);
   process.kill(before.pid, "SIGKILL");
-  (await occupy(before.port)).on("connection", (socket) => socket.destroy());
+  let overheard = "";
+  const stranger = await occupy(before.port);
+  stranger.on("connection", (socket) => {
+    socket.once("data", (request) => {
+      overheard += String(request);
+      socket.destroy();
+    });
+  });
 
   expect(await (await node.client.start(twice, 2)).result()).toBe(4);
+  // A request can be on its way when the node dies. Its token has died with the node.
+  expect(overheard).not.toContain(node.token);
+  const outdated = { authorization: `Bearer ${before.processToken}` };
+  expect((await fetch(`${node.endpoint}/token`, { headers: outdated })).status).toBe(401);
   expect(node.endpoint).toBe(`http://127.0.0.1:${endpointOf(dir).port}`);
   expect(endpointOf(dir).port).not.toBe(before.port);
   const headers = { authorization: `Bearer ${node.token}` };
