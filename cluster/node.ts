@@ -18,6 +18,8 @@ export interface Node {
   readonly appliedIndex: Index;
   /** As of that index (protocol/frozen/features.ts). It never falls. */
   readonly clusterVersion: number;
+  /** The retention time in force at that index. Undefined while this node has no records. */
+  readonly retentionMs: number | undefined;
   /** The time that the leader would give to an entry now, unix ms. */
   nowMs(): number;
   /**

@@ -12,7 +12,7 @@ import type { Command } from "../select/command.js";
 import type { Pulse } from "../protocol/pulse.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";
-import type { Ref } from "../select/types.js";
+import type { Meta, Ref } from "../select/types.js";
 import { versionIn } from "../select/version.js";
 import type { MembershipRequest } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
@@ -63,6 +63,10 @@ export class RestartingNode implements Node {
   get clusterVersion(): number {
     if (this.#clusterVersion < newestVersion && this.#replica) this.#clusterVersion = versionIn(this.#replica.store);
     return this.#clusterVersion;
+  }
+
+  get retentionMs(): number | undefined {
+    return (this.#replica?.store.get(keys.meta) as Meta | undefined)?.settings.retentionMs;
   }
 
   nowMs(): number {

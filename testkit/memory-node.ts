@@ -83,6 +83,10 @@ export class MemoryNode implements Node {
     return versionOf(this.view.get(keys.meta) as Meta);
   }
 
+  get retentionMs(): number {
+    return (this.view.get(keys.meta) as Meta).settings.retentionMs;
+  }
+
   /** Requests that wait: polls, sends and receives, watches, reads of the feed. */
   get parked(): number {
     return this.#polls.count + this.#plain.count + this.#feed.count;

@@ -52,6 +52,10 @@ export class GuardedNode implements Node {
     return this.#node.clusterVersion;
   }
 
+  get retentionMs(): number | undefined {
+    return this.#node.retentionMs;
+  }
+
   nowMs(): number {
     return this.#node.nowMs();
   }

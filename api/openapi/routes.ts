@@ -498,7 +498,8 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["not_found", "no_store"],
   },
   "GET /token": {
-    summary: "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster.",
+    summary:
+      "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster, and Slct-Retention-Ms has its retention time.",
     answers: { 200: "Token" },
   },
   "GET /cluster": { summary: "List the nodes of the cluster.", answers: { 200: "Cluster" } },

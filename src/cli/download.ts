@@ -15,12 +15,19 @@ export class DamagedValue extends Stopped {
   }
 }
 
-export interface DownloadOptions extends Pick<CallOptions, "signal" | "timeoutMs"> {
-  /** `use` is called again if the connection breaks. */
-  readonly mayRepeat: boolean;
+/** The node has begun to send the value each time, and has never finished. */
+export class BrokenDownload extends SlctError {
+  constructor(cause: unknown) {
+    super("unreachable", "the connection broke before the end of the value", { cause });
+  }
 }
 
-const downloadsMax = 3;
+export interface DownloadOptions extends Pick<CallOptions, "signal" | "timeoutMs" | "onRetry"> {
+  /** `use` is called again if the connection breaks. */
+  readonly mayRepeat: boolean;
+  /** Default 3. */
+  readonly downloadsMax?: number;
+}
 
 /**
  * @param use gets chunks that end with an error in place of the last one, unless they are the whole value
@@ -29,7 +36,7 @@ const downloadsMax = 3;
 export async function download<T>(
   transport: Pick<Transport, "open">,
   key: string,
-  { mayRepeat, ...options }: DownloadOptions,
+  { mayRepeat, downloadsMax = 3, ...options }: DownloadOptions,
   use: (value: Upload) => Promise<T>,
 ): Promise<T> {
   const sha256 = parseKey(key)?.sha256;
@@ -45,8 +52,7 @@ export async function download<T>(
     } catch (error) {
       options.signal?.throwIfAborted();
       if (failure === undefined || failure instanceof DamagedValue) throw failure ?? error;
-      if (!mayRepeat || tries === downloadsMax)
-        throw new SlctError("unreachable", "the connection broke before the end of the value", { cause: failure });
+      if (!mayRepeat || tries === downloadsMax) throw new BrokenDownload(failure);
     }
   }
 }

@@ -50,7 +50,7 @@ slct run fork order/17 --from charge --id 17b
 slct run check src/workflows.ts
 slct run check dist/workflows.js --ignore billing -o json
 slct run export --to archive --until now
-slct run export --to s3://acme-slct/archive --retention 2d
+slct run export --to s3://acme-slct/archive --codec codec.js
 slct workers --prefix order && slct queues --watch
 slct limit ls --watch
 slct limit set export 10 && slct limit set mail:send 5/s

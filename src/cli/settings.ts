@@ -95,8 +95,12 @@ export function contextOf({ current, contexts }: Contexts, name = current): Plac
 
 // --------------------------------------------------------------------------------------------------------- contexts
 
+export function configDirOf(env: Variables): string {
+  return join(env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "slct");
+}
+
 function fileOf(env: Variables): string {
-  return join(env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "slct", "contexts.json");
+  return join(configDirOf(env), "contexts.json");
 }
 
 export function readContexts(env: Variables): Contexts {

@@ -1,18 +1,21 @@
 /**
  * Appends the finished runs to an archive, file by file. It may be killed at any point: the next export continues behind
- * the last file, so each end of a run is in exactly one file.
+ * the last file, so each end of a run is in exactly one file. That also holds if several exports run at once (claims.ts).
  */
 import type { ObjectStore } from "../../../objects/store.js";
-import { exits, Stopped } from "../errors.js";
-import { filesAfter, hourOf, nextFile, pack } from "./files.js";
+import { agreeOnFile, removeClaims } from "./claims.js";
+import { endsIn, hourOf, nextFile, pack } from "./files.js";
 import { findGap } from "./gaps.js";
-import { completeUntil, readProgress, withFile, writeProgress, type Progress } from "./progress.js";
+import type { KnownFolder } from "./known-folders.js";
+import { checkStillThere, completeUntil, readProgress, withFile, writeProgress, type Progress } from "./progress.js";
 import { linesOf, type Line, type Source } from "./source.js";
 import { copyValues } from "./values.js";
 
 export interface Export {
   readonly source: Source;
   readonly store: ObjectStore;
+  /** Absent for a bucket. */
+  readonly folder?: KnownFolder | undefined;
   readonly clusterId?: string | undefined;
   readonly namespace: string;
   /** Runs that end at this time or later are left for the next export. Infinity: none that has ended is. */
@@ -37,24 +40,49 @@ export async function* exportRuns(job: Export): AsyncGenerator<Written> {
   const { source, store, untilMs, signal } = job;
   const startedMs = job.clock();
   const scope = { Cluster: job.clusterId, Namespace: job.namespace, Prefix: source.prefix };
-  let progress = await readProgress(store, scope, { signal, warn: source.warn });
+  const mustExist = job.folder?.hasArchive ?? false;
+  let progress = await readProgress(store, scope, { signal, warn: source.warn, mustExist });
+  rememberFolder(job);
   // A new archive begins with the oldest run that is left, while retention goes on deleting.
   const isNew = progress.CompleteUntil === undefined;
-  for await (const lines of filesOf(linesOf(source, progress.LastRuns, untilMs), job)) {
+  let files = filesOf(linesOf(source, progress.LastRuns, untilMs), job);
+  for (let next = await files.next(); next.done !== true; next = await files.next()) {
     // This check follows the reads, because retention can overtake a slow export.
     if (!isNew) progress = await passGap(job, progress);
-    const ends = lines.map(({ end }) => end);
-    const File = nextFile(progress.LastFile, ends[0]?.EndedAt ?? 0);
-    const packed = await pack(lines.map(({ bytes }) => bytes));
-    await copyValues(lines, source, store, signal);
-    await checkAlone(job, progress);
-    await store.put(File, packed, { signal });
+    const { File, ends, packed, isOwn } = await append(job, progress.LastFile, next.value);
     progress = withFile(progress, File, ends);
     await writeProgress(store, progress, signal);
-    yield { File, Runs: lines.length, Bytes: packed.length };
+    await removeClaims({ store, after: File, signal });
+    yield { File, Runs: ends.length, Bytes: packed.length };
+    if (!isOwn) files = filesOf(linesOf(source, progress.LastRuns, untilMs), job);
   }
   if (!isNew) progress = await passGap(job, progress);
+  await checkStillThere(store, signal);
   await writeProgress(store, completeUntil(progress, Math.min(untilMs, startedMs)), signal);
+  if (!(await removeClaims({ store, after: progress.LastFile, signal })))
+    source.warn(`${store.url} keeps a copy of each file in claims/. Allow the export to delete objects there`);
+}
+
+/** Writes the next file. It has these lines, unless another export has proposed its own first. */
+async function append({ source, store, signal }: Export, after: string | undefined, lines: readonly Line[]) {
+  const own = await pack(lines.map(({ bytes }) => bytes));
+  await checkStillThere(store, signal);
+  await copyValues(lines, source, store, signal);
+  await checkStillThere(store, signal);
+  const packed = await agreeOnFile({ store, after, signal }, own);
+  const isOwn = packed === own;
+  const ends = isOwn ? lines.map(({ end }) => end) : await endsIn(packed);
+  const File = nextFile(after, ends[0]?.EndedAt ?? 0);
+  await store.put(File, packed, { signal });
+  return { File, ends, packed, isOwn };
+}
+
+function rememberFolder({ folder, source, store }: Export): void {
+  try {
+    folder?.remember();
+  } catch (error) {
+    source.warn(`the next export cannot notice if ${store.url} is not mounted: ${(error as Error).message}`);
+  }
 }
 
 /** Groups the lines of one hour, within the limits of a file. */
@@ -80,12 +108,4 @@ async function passGap({ source, clock, retentionMs, acceptsGap }: Export, progr
   if (!acceptsGap) throw gap;
   source.warn(gap.message);
   return { ...progress, GapAccepted: true };
-}
-
-/** A store has no locks. This finds a second export, unless both write a file at the same moment. */
-async function checkAlone({ store, signal }: Export, { LastFile }: Progress): Promise<void> {
-  const [other] = await filesAfter(store, LastFile, signal);
-  if (other === undefined) return;
-  const message = `another export has written ${other} in ${store.url} meanwhile`;
-  throw new Stopped(exits.conflict, message, "Run one export at a time for each archive.");
 }

@@ -64,13 +64,17 @@ export function pack(lines: readonly Buffer[]): Promise<Buffer> {
 export async function readEnds(store: ObjectStore, file: string, signal: AbortSignal): Promise<End[]> {
   const packed = await store.get(file, { signal });
   try {
-    const text = String(await promisify(gunzip)(packed ?? ""));
-    return text.trimEnd().split("\n").map(endIn);
+    return await endsIn(packed ?? new Uint8Array());
   } catch (error) {
     const advice =
       "Delete it and the files behind it. The next export writes their runs again, if the cluster has them.";
     throw new Stopped(exits.data, `${file} in ${store.url} is damaged: ${(error as Error).message}`, advice);
   }
+}
+
+export async function endsIn(packed: Uint8Array): Promise<End[]> {
+  const text = String(await promisify(gunzip)(packed));
+  return text.trimEnd().split("\n").map(endIn);
 }
 
 function endIn(line: string): End {

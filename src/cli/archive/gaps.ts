@@ -1,9 +1,9 @@
 /**
  * Finds out whether retention may have deleted runs that the archive lacks.
  *
- * A deleted run leaves no trace, and the API does not tell the retention time. But retention deletes runs in the order of
+ * A deleted run leaves no trace. But retention deletes runs in the order of
  * their ends. So nothing is lost while the cluster still has a run that is older than all those which the archive lacks.
- * Without such a run, the retention time that the user has given decides, unless the cluster contradicts it.
+ * Without such a run, the retention time decides, unless the cluster contradicts it: it may have been shorter before.
  */
 import { unless } from "../../../sdk/values/errors.js";
 import { exits, Stopped } from "../errors.js";
@@ -27,7 +27,7 @@ export async function findGap(
   const goOn = "To go on without them, add --accept-gap once.";
   const retention = spanText(retentionMs);
   if (nowMs - CompleteUntil > retentionMs) {
-    const reason = `That is ${spanText(nowMs - CompleteUntil)} ago, and the retention time is ${retention} (--retention).`;
+    const reason = `That is ${spanText(nowMs - CompleteUntil)} ago, and the retention time is ${retention}.`;
     return new Stopped(exits.data, lost, reason, `${goOn} Then export more often, or keep runs longer.`);
   }
   const [last] = LastRuns;
@@ -38,7 +38,7 @@ export async function findGap(
     exits.data,
     lost,
     reason,
-    `If the nodes keep runs for a shorter time, give it with --retention. ${goOn}`,
+    `If the nodes have kept runs for a shorter time, give it with --retention. ${goOn}`,
   );
 }
 

@@ -28,20 +28,27 @@ export interface Progress extends Scope {
   readonly GapAccepted?: boolean;
 }
 
+interface Reading {
+  readonly signal: AbortSignal;
+  readonly warn: (message: string) => void;
+  readonly mustExist: boolean;
+}
+
 const progressKey = "export.json";
 
 /**
  * Also counts the files that `export.json` lacks, because an export was killed between the two writes.
- * @throws UsageError if the archive has another scope
+ * @throws UsageError if the archive has another scope; Stopped if `mustExist` and there is none
  */
 export async function readProgress(
   store: ObjectStore,
   scope: Scope,
-  { signal, warn }: { readonly signal: AbortSignal; readonly warn: (message: string) => void },
+  { signal, warn, mustExist }: Reading,
 ): Promise<Progress> {
   const bytes = await store.get(progressKey, { signal });
   const stored = bytes && parse(bytes, store);
   const files = await filesAfter(store, stored?.LastFile, signal);
+  if (mustExist && stored === undefined && files.length === 0) throw vanished(store);
   // An export that was refused has decided nothing.
   const hasBegun = stored !== undefined && (stored.CompleteUntil !== undefined || files.length > 0);
   if (hasBegun) checkScope(store, stored, scope);
@@ -54,6 +61,16 @@ export async function readProgress(
   // A store that refuses writes must fail now, and the scope must be there before the first file.
   if (!hasBegun) await writeProgress(store, progress, signal);
   return progress;
+}
+
+/** A folder can be unmounted while an export runs. @throws Stopped */
+export async function checkStillThere(store: ObjectStore, signal: AbortSignal): Promise<void> {
+  if ((await store.get(progressKey, { signal })) === undefined) throw vanished(store);
+}
+
+function vanished({ url }: ObjectStore): Stopped {
+  const advice = "If its disk is not mounted, mount it. If you have removed the archive, add --new-archive once.";
+  return new Stopped(exits.io, `${url} no longer has the archive that was exported there`, advice);
 }
 
 function checkScope({ url }: ObjectStore, stored: Scope, asked: Scope): void {

@@ -1,11 +1,12 @@
 /**
  * Reads the finished runs of a cluster, in the order of their ends, with their timelines.
  */
+import { isReference, keyMark } from "../../../protocol/large-values.js";
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/runs.js";
-import { isSlctError, type CallOptions, type Client } from "../../../sdk/client.js";
+import { isSlctError, type CallOptions, type Client, type SlctError } from "../../../sdk/client.js";
 import { pages, type Page } from "../../../sdk/client/request.js";
 import type { Transport } from "../../../sdk/client/transport.js";
-import { exits, Stopped } from "../errors.js";
+import { exits, isPassing, Stopped } from "../errors.js";
 import type { Timeline } from "../runs/tree.js";
 import { lineOf, type End } from "./files.js";
 
@@ -25,6 +26,8 @@ export interface Source {
 export interface Line {
   readonly end: End;
   readonly bytes: Buffer;
+  /** Of the large values that it refers to. */
+  readonly keys: readonly string[];
 }
 
 type Filter = NonNullable<Parameters<Client["listRuns"]>[0]>;
@@ -32,6 +35,22 @@ type Ended = RunSummaryOut & End;
 
 /** Runs that are read at the same time. */
 const readsMax = 8;
+/** So many of the newest runs are searched for one that a codec can read. */
+const witnessesMax = 1000;
+
+/** The answer 503 of a node that has no store, or whose store refuses one value, stays the same. So it is not retried. */
+export function isRefusedByStore(error: unknown): error is SlctError {
+  const lasting: readonly unknown[] = ["not_configured", "denied", "refused", "bad_url"];
+  return isSlctError(error, "no_store") && lasting.includes(error.details["reason"]);
+}
+
+/** The options of a call that may need a large value. */
+export function callsOf({ calls }: Source): CallOptions {
+  const onRetry = (error: SlctError) => {
+    if (isRefusedByStore(error)) throw error;
+  };
+  return { ...calls, onRetry };
+}
 
 export async function* runsOf({ client, calls, prefix }: Source, filter: Filter): AsyncGenerator<RunSummaryOut> {
   const ask = (page: Page) => client.listRuns({ ...calls, ...(prefix && { prefix }), ...filter, ...page });
@@ -75,12 +94,31 @@ const hasEnded = (run: RunSummaryOut): run is Ended => run.EndedAt !== undefined
 /** @returns no line if the run has changed since the list. After a retry it ends again, and is exported then. */
 async function readLine(source: Source, listed: Ended): Promise<Line[]> {
   const { ID, Version, EndedAt } = listed;
+  const noSteps: Timeline = { ID, Records: [], Missing: ["steps"], Complete: false };
+  let problem: unknown;
+  const orElse =
+    <T>(substitute: T) =>
+    async (error: unknown) => {
+      await checkIsOfRun(source, ID, error);
+      problem ??= error;
+      return substitute;
+    };
   try {
-    const timeline = await readTimeline(source, ID);
+    const timeline = await readPages(source, ID).catch(orElse(noSteps));
     // The run is read last, so it shows any change between the pages of the timeline.
-    const run = await source.client.getRun(ID, source.calls);
+    const run = await source.client.getRun(ID, callsOf(source)).catch(orElse(listed));
     if (run.Version !== Version || run.EndedAt !== EndedAt) return [];
-    return [{ end: { ID, Version, EndedAt }, bytes: lineOf({ ...run, Now: undefined, ...timeline }) }];
+    const isWished = isSlctError(problem, "encoded");
+    let line: Line;
+    try {
+      line = lineWith(listed, { ...run, Now: undefined, ...timeline, ...(isWished && { Complete: true }) });
+    } catch (tooLarge) {
+      problem = tooLarge;
+      line = lineWith(listed, { ...listed, ...noSteps });
+    }
+    if (problem !== undefined && !isWished)
+      source.warn(`${ID} cannot be read, so its line lacks steps or values: ${(problem as Error).message}`);
+    return [line];
   } catch (error) {
     if (!isSlctError(error, "not_found")) throw error;
     source.warn(`${ID} was deleted before it could be read`);
@@ -88,21 +126,47 @@ async function readLine(source: Source, listed: Ended): Promise<Line[]> {
   }
 }
 
-async function readTimeline(source: Source, ID: string): Promise<Timeline> {
-  try {
-    return await readPages(source, ID);
-  } catch (error) {
-    if (!isSlctError(error) || (error.code !== "encoded" && error.details["Codec"] === undefined)) throw error;
-    if (source.allowsEncoded && error.code === "encoded")
-      return { ID, Records: [], Missing: ["steps"], Complete: true };
-    const advice =
-      "Give its codec with --codec FILE. With --allow-encoded and no codec, it is exported without values and steps.";
-    throw new Stopped(exits.data, `${ID} cannot be decoded: ${error.message}`, advice);
-  }
+/** Only references count: any user can type the text of a key into an input. */
+function lineWith({ ID, Version, EndedAt }: End, fields: object): Line {
+  const bytes = lineOf(fields);
+  const keys = new Set<string>();
+  const collect = (_: string, value: unknown) => {
+    if (isReference(value)) keys.add(value.$slct);
+    return value;
+  };
+  if (bytes.includes(keyMark)) JSON.parse(String(bytes), collect);
+  return { end: { ID, Version, EndedAt }, bytes, keys: [...keys] };
 }
 
-async function readPages({ client, calls, timelineCharactersMax, warn }: Source, ID: string): Promise<Timeline> {
-  const ask = (page: Page) => client.getTimeline(ID, { ...calls, ...page, values: "full", items: true });
+/**
+ * An error that this run causes in every export must not keep all later runs out of the archive.
+ * @throws the error if a later export can do better, because the run gets only one line
+ */
+async function checkIsOfRun(source: Source, ID: string, error: unknown): Promise<void> {
+  source.calls.signal?.throwIfAborted();
+  if (!isSlctError(error) || isRefusedByStore(error)) return;
+  const codec = error.details["Codec"];
+  if (error.code === "encoded" || codec !== undefined) {
+    if (source.allowsEncoded || (error.code !== "encoded" && (await readsAnyRun(source, codec)))) return;
+    const advice = "Give its codec with --codec FILE. With --allow-encoded, it is exported without values and steps.";
+    throw new Stopped(exits.data, `${ID} cannot be decoded: ${error.message}`, advice);
+  }
+  if (isPassing(error) || error.status === 401 || error.code === "not_found") throw error;
+}
+
+/** If the client can read another run of this codec, it has the right key, and a run that it cannot read is damaged. */
+async function readsAnyRun(source: Source, codec: unknown): Promise<boolean> {
+  let seen = 0;
+  for await (const { ID, Codec } of runsOf(source, { order: "newest" })) {
+    if (++seen > witnessesMax) break;
+    if (Codec === codec && (await source.client.getRun(ID, source.calls).catch(() => undefined))) return true;
+  }
+  return false;
+}
+
+async function readPages(source: Source, ID: string): Promise<Timeline> {
+  const { client, timelineCharactersMax, warn } = source;
+  const ask = (page: Page) => client.getTimeline(ID, { ...callsOf(source), ...page, values: "full", items: true });
   const Records: RecordOut[] = [];
   let rest: Pick<TimelineOut, "Totals" | "Missing"> = {};
   let characters = 0;

@@ -19,7 +19,8 @@ interface Flags {
   readonly to: string;
   readonly until?: number;
   readonly prefix?: string;
-  readonly retention: string;
+  readonly retention?: string;
+  readonly newArchive?: true;
   readonly acceptGap?: true;
   readonly allowEncoded?: true;
   readonly runsPerFile: number;
@@ -36,9 +37,10 @@ export function addExport(run: Command): void {
       untilOf,
     )
     .option("--prefix <text>", "only runs whose IDs begin with this", key)
-    .option("--retention <time>", "how long the nodes keep finished runs, to detect a gap", time, "7d")
+    .option("--retention <time>", "how long finished runs are kept, to detect a gap (default: ask the nodes)", time)
+    .option("--new-archive", "begin a new archive in a folder whose archive is gone")
     .option("--accept-gap", "continue although runs may have been deleted before their export")
-    .option("--allow-encoded", "without the codec of a run, export it without its values and steps")
+    .option("--allow-encoded", "export a run that no codec can read without its values and steps")
     .option("--runs-per-file <n>", "an hour with more runs gets several files", whole(1), 50_000)
     .action(act((shell, flags, command) => runExport(shell, flags, namespaceOf(command))));
 }
@@ -53,25 +55,38 @@ function namespaceOf(command: CommandUnknownOpts): string {
   );
 }
 
+/** The shorter time counts. Nodes of 0.4.0 do not tell theirs, which is 7 days by default. */
+function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): number {
+  const givenMs = retention === undefined ? undefined : parseDuration(retention);
+  if (ofNodes === undefined) return givenMs ?? 7 * 24 * 3_600_000;
+  return Math.min(Number(ofNodes), givenMs ?? Infinity);
+}
+
 async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
   const { client, requester, out, signal, patient } = shell;
   // To load these would slow down the start of every command.
-  const { openObjectStore } = await import("../../../objects/open.js");
+  const { folderOf, openObjectStore } = await import("../../../objects/open.js");
   const { exportRuns } = await import("../archive/export.js");
   const { hourOf } = await import("../archive/files.js");
+  const { knownFolder } = await import("../archive/known-folders.js");
+  const { env } = shell.invocation;
   const { to, until = hourOf(Date.now()), prefix = "" } = flags;
-  const store = openObjectStore(/^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`, shell.invocation.env);
+  const url = /^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`;
+  const store = openObjectStore(url, env);
   const warn = (message: string) => out.warn(noteOf(message));
   const allowsEncoded = flags.allowEncoded ?? false;
   const calls = await patient();
   const { headers } = await requester.send("GET", "/token", calls);
+  const clusterId = headers.get("slct-cluster-id") ?? undefined;
+  const folder = url.startsWith("file:") ? knownFolder(folderOf(url), clusterId, env) : undefined;
   const job: Export = {
-    clusterId: headers.get("slct-cluster-id") ?? undefined,
+    clusterId,
+    folder: folder && flags.newArchive ? { ...folder, hasArchive: false } : folder,
     source: { client, transport: requester.transport, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
     store,
     namespace,
     untilMs: until,
-    retentionMs: parseDuration(flags.retention) ?? 0,
+    retentionMs: retentionMsOf(flags, headers.get("slct-retention-ms") ?? undefined),
     acceptsGap: flags.acceptGap ?? false,
     fileRunsMax: flags.runsPerFile,
     fileBytesMax,

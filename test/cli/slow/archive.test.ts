@@ -109,7 +109,7 @@ describe("files", () => {
     expect(sizes(await run({ fileBytesMax: 1 }))).toBe("1,1");
   });
 
-  test.for([1, 2, 3, 4, 5, 6, 7, 8])(
+  test.for([1, 2, 3, 4, 5, 6, 7, 8, 9, 14])(
     "an export that stops after write %i continues without a loss or a repetition",
     async (last) => {
       const { store, run, finish, ids } = stage();
@@ -125,8 +125,38 @@ describe("files", () => {
       await finish("f");
       await run({ fileRunsMax: 3 });
       expect(await ids()).toEqual(["a", "b", "c", "d", "e", "f"]);
+      expect(await keysIn(store, "claims/")).toEqual([]);
     },
   );
+
+  test.for([1, 2, 3, 4, 5, 6, 7, 8, 9])(
+    "an export whose write %i arrives after another export loses no run",
+    async (late) => {
+      const { store, run, finish, ids } = stage();
+      await finish("a", "b", "c", "d", "e");
+      let writes = 0;
+      const put: typeof store.put = async (...call) => {
+        if (++writes === late) await run({ fileRunsMax: 3 });
+        await store.put(...call);
+      };
+      await failureOf(run({ store: { ...store, put }, fileRunsMax: 2 }));
+      await finish("f");
+      await run();
+      expect([await ids(), await keysIn(store, "claims/")]).toEqual([["a", "b", "c", "d", "e", "f"], []]);
+    },
+  );
+
+  test("a folder that loses its archive, before or during an export, gets no second one", async () => {
+    const { store, begin, run, finish } = stage();
+    await finish("a", "b");
+    const slow = begin({ fileRunsMax: 1 });
+    await slow.next();
+    for (const key of await keysIn(store, "")) await store.delete(key);
+    const refusal = /^74 .* no longer has the archive[^]*--new-archive/;
+    expect(await failureOf(slow.next())).toMatch(refusal);
+    expect(await failureOf(run({ folder: { hasArchive: true, remember() {} } }))).toMatch(refusal);
+    expect(await keysIn(store, "")).toEqual([]);
+  });
 
   test("old files may be deleted, and so may export.json", async () => {
     const { store, run, finish, ids } = stage();
@@ -243,6 +273,40 @@ describe("lines", () => {
     ]);
   });
 
+  test("a damaged run is named, and stops no export", async () => {
+    const { cluster, client, store, run, finish, warnings } = stage();
+    const codec = encrypted(new Uint8Array(32));
+    const reader = cluster.newClient({ codec });
+    await client.putState("forged/1", { Data: { codec: codec.name, bytes: "AAAA" } });
+    await cluster.advance(1);
+    await finish("a", "odd");
+    await reader.start("open", null);
+    const getTimeline: typeof client.getTimeline = (id, options) =>
+      id === "echo/odd" ? Promise.reject(new TypeError("an entry is null")) : reader.getTimeline(id, options);
+    await run({}, { client: { ...reader, getTimeline } });
+    expect((await linesIn(store)).map(({ ID, Complete }) => [ID, Complete])).toEqual([
+      ["forged/1", false],
+      ["echo/a", true],
+      ["echo/odd", false],
+    ]);
+    expect(warnings.map((text) => text.split(" cannot be read")[0]).sort()).toEqual(["echo/odd", "forged/1"]);
+  });
+
+  test("only references count, and one without a store stops no export", async () => {
+    const { client, cluster, run, ids, warnings } = stage();
+    const key = `slctv1~staging~~1~${"0".repeat(24)}~${"0".repeat(64)}`;
+    const reference = { $slct: key, bytes: 1 };
+    for (const [id, Input] of Object.entries({ text: JSON.stringify(reference), reference })) {
+      const body = JSON.stringify({ Input });
+      const headers = { "content-type": "application/json" };
+      await cluster.fetch(`http://memory/run/ticket%2F${id}`, { method: "PUT", headers, body });
+      await client.terminate(`ticket/${id}`);
+    }
+    await run();
+    expect(await ids()).toHaveLength(2);
+    expect(warnings).toEqual([expect.stringMatching(/lacks a large value of ticket\/reference: .* no store/)]);
+  });
+
   test("a token for one namespace is enough", async () => {
     const { run, finish, ids } = stage({ namespace: "shop" });
     for (const id of ["a", "b"]) await finish(id).then(() => run());
@@ -331,13 +395,20 @@ test("large values are copied before the file that names them, and a lost one st
   const large = "x".repeat(300_000);
   await cluster.complete(client.result(await client.start(echo, large, { id: "large" })));
   const lost = `slctv1~test~~1~${"0".repeat(24)}~${"0".repeat(64)}`;
-  await cluster.complete(client.result(await client.start(echo, lost, { id: "lost" })));
+  const body = JSON.stringify({ Input: { $slct: lost, bytes: 1 } });
+  const headers = { "content-type": "application/json" };
+  await cluster.advance(1);
+  await cluster.fetch("http://memory/run/idle%2Flost", { method: "PUT", headers, body });
+  await client.terminate("idle/lost");
   const full = { ...store, putStream: () => Promise.reject(new StoreError("full", "The disk is full.")) };
   expect(await failureOf(begin({ store: full }).next())).toBe(`${exits.io} slct: The disk is full.\n`);
   expect(await keysIn(store, "runs/")).toEqual([]);
-  await run();
+  let uploads = 0;
+  const putStream: typeof store.putStream = (...call) =>
+    ++uploads === 1 ? Promise.reject(new StoreError("unreachable", "Slow down.")) : store.putStream(...call);
+  await run({ store: { ...store, putStream } });
   const [line] = await linesIn(store);
   const { $slct: key } = line?.Input as Reference;
   expect(Buffer.from((await store.get(`values/${key}`)) ?? []).toString()).toBe(JSON.stringify(large));
-  expect(warnings).toEqual([expect.stringContaining("the archive lacks a large value of echo/lost")]);
+  expect(warnings).toEqual([expect.stringContaining("the archive lacks a large value of idle/lost")]);
 });

@@ -2,7 +2,7 @@
  * `slct run export` with real processes. test/cli/slow/archive.test.ts has the rules.
  */
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { openObjectStore } from "../../../objects/open.js";
@@ -59,6 +59,9 @@ describe("with the default retention", () => {
       code: 64,
       err: expect.stringContaining("--namespace shop,") as string,
     });
+    renameSync(join(dir(), "my archive"), join(dir(), "unmounted"));
+    expect((await shell(command)).code).toBe(74);
+    expect(await printed(shell(`${command} --until now --new-archive`))).toContain("1 run exported");
   });
 
   test("a store that fails has its message and its exit code", async () => {
@@ -76,7 +79,7 @@ describe("with a short retention", () => {
   const { client, dir, slct } = useStage(["--retention-ms", "200"]);
 
   test("a gap fails the export, which says how to go on", async () => {
-    const line = `run export --to ${dir()}/archive --until now --retention 200ms`;
+    const line = `run export --to ${dir()}/archive --until now`;
     await printed(slct(line));
     await client().terminate(await client().start("lost", null));
     await waitFor("the deletion", async () => (await client().listRuns()).Runs.length === 0);

@@ -1,0 +1,30 @@
+/**
+ * Remembers on this machine which folders have an archive. An unmounted folder looks like a new one, and an export would
+ * begin a second archive on the disk below it. The cluster cannot remember this, because an export only reads there.
+ */
+import { hash } from "node:crypto";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Invocation } from "../invocation.js";
+import { configDirOf } from "../settings.js";
+
+export interface KnownFolder {
+  /** An earlier export of this cluster has found or begun an archive there. */
+  readonly hasArchive: boolean;
+  /** @throws Error if the user has no folder for it */
+  remember(): void;
+}
+
+/** @param folder an absolute path */
+export function knownFolder(folder: string, clusterId: string | undefined, env: Invocation["env"]): KnownFolder {
+  const note = JSON.stringify({ Folder: folder, Cluster: clusterId });
+  const file = join(configDirOf(env), "archives", hash("sha256", note).slice(0, 32));
+  return {
+    hasArchive: existsSync(file),
+    remember() {
+      if (existsSync(file)) return;
+      mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+      writeFileSync(file, `${note}\n`);
+    },
+  };
+}
