@@ -26,6 +26,7 @@ import type { Asked, Query } from "./wire/query.js";
 import type { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
 import type { Transfers } from "./transfers.js";
+import { restoreHeader } from "./restored.js";
 import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./bodies.js";
@@ -141,18 +142,22 @@ export function etag(version: number): { ETag: string } {
 }
 
 /** What a node says of itself in each answer. */
-export type Standing = Pick<Node, "appliedIndex" | "clusterVersion">;
+export type Standing = Pick<Node, "appliedIndex" | "clusterVersion" | "restore">;
 
 /** For an answer that is no {@link Reply}. */
 export function standingHeaders(node: Standing | undefined): Record<string, string> {
-  return node ? { "Slct-Index": String(node.appliedIndex), "Slct-Cluster-Version": String(node.clusterVersion) } : {};
+  if (node === undefined) return {};
+  const { appliedIndex, clusterVersion, restore } = node;
+  const headers = { "Slct-Index": String(appliedIndex), "Slct-Cluster-Version": String(clusterVersion) };
+  return restore ? { ...headers, "Slct-Restore": restoreHeader(restore) } : headers;
 }
 
-export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion }: Standing): void {
+export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion, restore }: Standing): void {
   const { status, body, headers, type = "application/json", cache = "no-store" } = reply;
   if (res.destroyed) return;
   const head: (string | number)[] = ["X-Content-Type-Options", "nosniff", "Cache-Control", cache];
   head.push("Slct-Cluster-Version", clusterVersion);
+  if (restore) head.push("Slct-Restore", restoreHeader(restore));
   // For 304 it would have to be the length of the state, and 204 has none: RFC 9110, section 8.6.
   if (status !== 304 && status !== 204) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
   for (const name in headers) head.push(name, headers[name] ?? "");

@@ -103,10 +103,10 @@ async function send({ whole, routes, isStale, signal }: Asker, request: Request)
 }
 
 /** As this node has applied it. */
-export function streamOf({ api }: Exchange, id: string, name: string): Stream {
+export function streamOf({ api }: Exchange, id: string, name: string, untilMs = Infinity): Stream {
   const closedWith = async (chan: string) => {
-    const value = (await api.node.chan(chan, local)).record?.chan.closed?.value;
-    return value && decoder.decode(value);
+    const { value, atMs = 0 } = (await api.node.chan(chan, local)).record?.chan.closed ?? {};
+    return value && atMs <= untilMs ? decoder.decode(value) : undefined;
   };
   return { id, name, closedWith };
 }

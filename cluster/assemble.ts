@@ -36,6 +36,7 @@ import { Requests } from "./requests/requests.js";
 import { snapshotHeader, Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
 import type { LogStore, Store } from "./storage.js";
 import { Sweeper } from "./values/sweeper.js";
+import type { Restore } from "./store/restore-record.js";
 import type { ValuesTarget } from "./values/value-store.js";
 
 /** What the program around a node gives it, and is told by it. */
@@ -46,7 +47,7 @@ export interface NodeHooks {
   /** The files that the program reads again while the node runs. */
   readonly files?: () => FileStatus;
   /** Wire JSON of a hand-out, for callbacks. */
-  readonly render: (handOut: HandOut) => Buffer;
+  readonly render: (handOut: HandOut, restore: Restore | undefined) => Buffer;
   /** A state returned by a callback, as a put-back. @throws SlctError */
   readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** The node must end: nothing that was in flight is acknowledged. */

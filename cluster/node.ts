@@ -11,6 +11,7 @@ import type { Pulse } from "../protocol/pulse.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
+import type { Restore } from "./store/restore-record.js";
 
 export interface Node {
   readonly id: NodeId;
@@ -20,6 +21,8 @@ export interface Node {
   readonly clusterVersion: number;
   /** The retention time in force at that index. Undefined while this node has no records. */
   readonly retentionMs: number | undefined;
+  /** Undefined unless the cluster has begun with a backup. */
+  readonly restore: Restore | undefined;
   /** The time that the leader would give to an entry now, unix ms. */
   nowMs(): number;
   /**

@@ -19,6 +19,7 @@ import { seedOf } from "./members/cluster-mark.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";
 import { isReached, listChans, listStates, readChan, readingOf, readJournal, readState } from "./requests/queries.js";
+import { readRestore, type Restore } from "./store/restore-record.js";
 
 export interface RestartingNodeOptions {
   readonly id: string;
@@ -36,6 +37,8 @@ export class RestartingNode implements Node {
   /** Of the last replica. */
   #appliedIndex = 0;
   #clusterVersion: number = firstVersion;
+  /** It comes with the records of a restore or of a snapshot, so each replica reads it once. */
+  #restore: Restore | undefined;
   #opening: Promise<void> = Promise.resolve();
   #closing = false;
 
@@ -67,6 +70,10 @@ export class RestartingNode implements Node {
 
   get retentionMs(): number | undefined {
     return (this.#replica?.store.get(keys.meta) as Meta | undefined)?.settings.retentionMs;
+  }
+
+  get restore(): Restore | undefined {
+    return this.#restore;
   }
 
   nowMs(): number {
@@ -203,6 +210,7 @@ export class RestartingNode implements Node {
 
   async #open(): Promise<void> {
     this.#replica = await this.#options.open(() => this.#restart());
+    this.#restore = readRestore(this.#replica.store);
     if (this.#closing) this.#replica.drain();
   }
 

@@ -11,6 +11,7 @@ import { urlHost } from "../api/addresses.js";
 import { translated } from "../api/earlier-limits.js";
 import { checkNewFields } from "../api/features.js";
 import { withRunTraits } from "../api/run-traits.js";
+import { forWorker } from "../api/restored.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
 import type { NodeHooks, OpenLinks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
@@ -91,9 +92,9 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     backup: config.backup,
     largeValues: withOlderValues(config.largeValues, how),
     files: () => credentials.status(),
-    render: (handOut) => {
+    render: (handOut, restore) => {
       tokens.checkCall(handOut.state);
-      return renderHandOut(handOut);
+      return renderHandOut(forWorker(handOut, restore));
     },
     onRemoved: () => removal.abort(),
     parseReturned: async (state, body) => {

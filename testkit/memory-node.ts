@@ -4,6 +4,7 @@
  *
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
+import { readRestore } from "../cluster/store/restore-record.js";
 import { conversionOf } from "../cluster/requests/conversion.js";
 import { Feed } from "../cluster/requests/feed.js";
 import * as queries from "../cluster/requests/queries.js";
@@ -85,6 +86,10 @@ export class MemoryNode implements Node {
 
   get retentionMs(): number {
     return (this.view.get(keys.meta) as Meta).settings.retentionMs;
+  }
+
+  get restore(): Node["restore"] {
+    return readRestore(this.view);
   }
 
   /** Requests that wait: polls, sends and receives, watches, reads of the feed. */

@@ -56,6 +56,10 @@ export class GuardedNode implements Node {
     return this.#node.retentionMs;
   }
 
+  get restore(): Node["restore"] {
+    return this.#node.restore;
+  }
+
   nowMs(): number {
     return this.#node.nowMs();
   }

@@ -32,7 +32,8 @@ export async function readBackup(exchange: Exchange): Promise<undefined> {
     res.writeHead(200, {
       ...headers,
       "Content-Disposition": `attachment; filename="${fileName(clusterId, index)}"`,
-      ...standingHeaders({ appliedIndex: index, clusterVersion: api.node.clusterVersion }),
+      ...standingHeaders(api.node),
+      "Slct-Index": String(index),
     });
     res.setTimeout(api.backupIdleMs, () => res.destroy());
     await pipeline(Readable.from(backup.pieces, { objectMode: false }), res, { signal });

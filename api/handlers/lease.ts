@@ -28,6 +28,7 @@ import { leaseMsOf, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, whole
 import { namedWorkerOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
+import { forWorker } from "../restored.js";
 import { handOutChunks } from "../wire/answers.js";
 
 export async function pollStates(exchange: Exchange): Promise<Reply> {
@@ -55,7 +56,11 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   );
   const { answer } = accepted(committed);
   const handOuts = answer.kind === "handOuts" ? answer.handOuts : [];
-  const reply = chunks(200, await listChunks(handOuts, (one) => chunksOf(exchange, one)), committed.index);
+  const reply = chunks(
+    200,
+    await listChunks(handOuts, (one) => chunksOf(exchange, forWorker(one, api.node.restore))),
+    committed.index,
+  );
   return handOuts.length > 0 ? reply : { ...reply, changed: false };
 }
 
@@ -66,11 +71,14 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const forMs = leaseMsOf(body.For);
   await reachMinIndex(exchange);
   const command = lockCommand(body, { id, given, forMs });
-  const committed = await submit(exchange, { ...command, worker: workerOf(exchange.req) });
+  const worker = workerOf(exchange.req);
+  const committed = await submit(exchange, { ...command, worker });
   const { answer } = accepted(committed);
   if (answer.kind === "lease") return json(200, { Lock: answer.token, LockUntil: answer.untilMs }, committed.index);
   const [handOut] = answer.handOuts;
-  return chunks(200, chunksOf(exchange, handOut), committed.index, etag(handOut.state.version));
+  // A client that locks a run to repair it compares the hand-out with the state that it has read.
+  const shown = worker === undefined ? handOut : forWorker(handOut, exchange.api.node.restore);
+  return chunks(200, chunksOf(exchange, shown), committed.index, etag(handOut.state.version));
 }
 
 function chunksOf(exchange: Exchange, handOut: HandOut): Chunk[] {

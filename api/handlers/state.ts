@@ -33,6 +33,8 @@ import { checkFeature, checkNewFields } from "../features.js";
 import { withRunTraits } from "../run-traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
+import type { Restore } from "../../cluster/store/restore-record.js";
+import { forWorker } from "../restored.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
 
 const untils = [...statuses, "ended", "stopped"] as const;
@@ -82,7 +84,7 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Prom
         signal: signalOf(exchange),
       })
     : await submit(exchange, command);
-  const reply = putReply(command, accepted(committed), committed.index);
+  const reply = putReply(command, accepted(committed), committed.index, api.node.restore);
   await ownEarlySignals(api, command);
   for (const chan of signalledBy(command)) await wakeForSignal(api.node, chan);
   return reply;
@@ -93,11 +95,12 @@ function putReply(
   command: PutCommand | PatchCommand,
   { answer, repeated }: Acceptance<AnswerOf<PutCommand | PatchCommand>>,
   index: number,
+  restore: Restore | undefined,
 ): Reply {
   const put = answer.kind === "put" ? answer : answer.put;
   const status = put.created && repeated !== true ? 201 : 200;
   const handOut = answer.kind === "handOuts" ? answer.handOuts[0] : undefined;
-  if (handOut) return chunks(status, handOutChunks(handOut), index, etag(handOut.state.version));
+  if (handOut) return chunks(status, handOutChunks(forWorker(handOut, restore)), index, etag(handOut.state.version));
   const out =
     command.kind === "put" && command.send ? { ...putAnswerOut(put), Created: put.created } : putAnswerOut(put);
   return json(status, out, index, etag(put.version));

@@ -3,6 +3,7 @@
  *
  * It reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
  */
+import type { Restore } from "../../cluster/store/restore-record.js";
 import { SlctError } from "../../protocol/errors.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -12,6 +13,7 @@ import { apart, seeRun } from "../../runs/states.js";
 import { readPage, type Range } from "../../runs/streams.js";
 import { beginEvents, errorText, wantsEvents, writeEvents } from "../event-stream.js";
 import { freshen, idOf, local, signalOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
+import { markedTime } from "../restored.js";
 import { streamOf } from "../run-service.js";
 import { filterOf, wholeOf } from "../wire/query.js";
 import { refuse } from "../wire/values.js";
@@ -132,10 +134,10 @@ function sharedPage(reader: Reader, position: Position): Promise<Page> {
 /** The end is read before the values, and the run again after them. So no value is missed, and none is of another run. */
 async function pageOf(reader: Reader, position: Position): Promise<Page> {
   const { exchange, id, name } = reader;
-  const { mark, version, hasEnded } = await progressOf(reader, position.run);
+  const { mark, version, hasEnded } = await progressOf(reader, position);
   const result = await exchange.api.node.chan(resultChannel(id), local);
   const values = await readPage(streamOf(exchange, id, name), position, mark);
-  await progressOf(reader, mark);
+  await progressOf(reader, { ...position, run: mark });
   const page = { ...values, Ended: (hasEnded || result.record?.chan.closed !== undefined) && !values.More };
   const { Run, Next, Ended, Values, Batches } = page;
   const body = Buffer.from(wantsEvents(exchange) ? eventsOf(page) : JSON.stringify(page));
@@ -143,13 +145,34 @@ async function pageOf(reader: Reader, position: Position): Promise<Page> {
 }
 
 /** The node of the exchange checks the right of the token. */
-async function progressOf({ exchange, id }: Reader, run: string | undefined): Promise<Progress> {
-  const state = (await exchange.api.node.state(id, local)).record?.state;
+async function progressOf(reader: Reader, { run, from }: Position): Promise<Progress> {
+  const { exchange, id } = reader;
+  const { node } = exchange.api;
+  const state = (await node.state(id, local)).record?.state;
   if (state === undefined) throw new SlctError("not_found", `There is no run ${JSON.stringify(id)}.`);
-  const { createdAtMs, life, version, status } = state;
-  const mark = runMark(createdAtMs, life);
-  if (run !== undefined && !isSameRun(run, mark)) throw new SlctError("not_found", replacedText(id), { Run: mark });
-  return { mark, version, hasEnded: status === "done" || status === "failed" };
+  const { createdAtMs, updatedAtMs, life, version, status } = state;
+  const { restore } = node;
+  const mark = runMark(markedTime(createdAtMs, restore?.mark), life);
+  const progress = { mark, version, hasEnded: status === "done" || status === "failed" };
+  if (run === undefined || isSameRun(run, mark)) return progress;
+  if (restore === undefined || Math.floor(Number.parseFloat(run)) !== Math.floor(createdAtMs))
+    throw new SlctError("not_found", replacedText(id), { Run: mark });
+  const isOfBackup = isSameRun(run, runMark(markedTime(createdAtMs, restore.earlierMark), life));
+  const hadEnded = progress.hasEnded && updatedAtMs <= restore.atMs;
+  if (isOfBackup && (hadEnded || (await isInBackup(reader, from, restore)))) return progress;
+  throw new SlctError("not_found", restoredText(id), { Run: mark });
+}
+
+/** Whether the backup has all values before `from`. Otherwise the reader may have got values that the restore has removed. */
+async function isInBackup({ exchange, id, name }: Reader, from: number, { atMs }: Restore): Promise<boolean> {
+  if (from === 0) return true;
+  const { Values, Batches } = await readPage(streamOf(exchange, id, name, atMs), { from: from - 1, limit: 1 }, "");
+  return Values.length > 0 || Batches !== undefined;
+}
+
+function restoredText(id: string): string {
+  const cause = `The cluster was restored from a backup, which may lack values that this reader got of ${JSON.stringify(id)}.`;
+  return `${cause} Drop them, and read the stream from the beginning.`;
 }
 
 /** The ID of an event is the run, and the offset at which a reader goes on. */

@@ -109,12 +109,17 @@ const clusterVersion = {
   description: "The cluster version, which decides what features the cluster has.",
   schema: index,
 };
+const restore = {
+  description: "Only a restored cluster sends it. If it changes, drop all that you remember of the cluster.",
+  schema: { type: "string" },
+};
 const version = { description: 'The version of the state in quotes, such as "12".', schema: { type: "string" } };
 
 function answers(doc: RouteDoc): Record<string, object> {
   const headers = {
     "Slct-Index": freshness,
     "Slct-Cluster-Version": clusterVersion,
+    "Slct-Restore": restore,
     ...(doc.tagged && { ETag: version }),
   };
   const given = Object.entries(doc.answers).map(([status, name]): [string, object] => {

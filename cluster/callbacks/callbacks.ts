@@ -18,6 +18,7 @@ import { pause } from "../environment.js";
 import type { Host } from "../host.js";
 import type { Store } from "../storage.js";
 import { Claims } from "./claims.js";
+import { readRestore, type Restore } from "../store/restore-record.js";
 import { Dispatcher } from "./dispatcher.js";
 import { Reports } from "./reports.js";
 import { CallbackSlots } from "./slots.js";
@@ -33,7 +34,7 @@ export interface CallbacksOptions {
   readonly newRef: () => Ref;
   readonly hooks: {
     /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
-    readonly render: (handOut: HandOut) => Buffer;
+    readonly render: (handOut: HandOut, restore: Restore | undefined) => Buffer;
     /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
     readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
     readonly logger: Pick<Logger, "info" | "warn">;
@@ -87,7 +88,7 @@ export class Callbacks {
       config: config.callback,
       nodeId: config.id,
       random,
-      render: hooks.render,
+      render: (handOut) => hooks.render(handOut, readRestore(host.store)),
       parse: hooks.parseReturned,
       now: () => host.stampMs(),
       propose: submit,

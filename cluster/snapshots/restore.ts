@@ -4,11 +4,11 @@
  *
  * All nodes of the new cluster are created from the same archive, cluster id and members, so they begin with the same
  * state: the records, a log that continues behind them, and one step from the old cluster to the new one. This step
- * removes the waiting requests of old clients, forgets the old members, and changes the seed of lock tokens, so that no
- * future lock of the old cluster is valid in the new one. The new seed also depends on the archive, so nodes that were
+ * removes the waiting requests of old clients, forgets the old members, ends the leases of runs, and notes the restore.
+ * It changes the seed of lock tokens, so that no future lock of the old cluster is valid in the new one. The new seed also depends on the archive, so nodes that were
  * restored from different ones refuse each other (members/cluster-mark.ts).
  */
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -28,6 +28,8 @@ import { loadIndexes } from "../store/load-indexes.js";
 import { SegmentLog } from "../log/segment-log.js";
 import { incomingName, LevelIncoming } from "./incoming.js";
 import { storeName } from "./install.js";
+import { endLeasesOfRuns } from "./restored-leases.js";
+import { readRestore, restoreKey, type Restore } from "../store/restore-record.js";
 import { LevelStore } from "../store/level-store.js";
 
 /** An archive that was read to its end and is valid. */
@@ -148,8 +150,9 @@ async function copyRecords({ file, header, trailer }: Inspected, dataDir: string
 }
 
 /** Takes the step from the old cluster to the new one, at the index behind the archive. It is the same on all nodes. */
-async function beginNewCluster(archive: Inspected, { dataDir, clusterId }: NewNode): Promise<void> {
+async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void> {
   const { header, configuration } = archive;
+  const { dataDir, clusterId } = node;
   const onError = (error: unknown) => {
     throw error;
   };
@@ -160,10 +163,11 @@ async function beginNewCluster(archive: Inspected, { dataDir, clusterId }: NewNo
     await loadIndexes(store, machine);
     const meta = store.get(keys.meta) as Meta | undefined;
     if (meta !== undefined) {
-      for (const { id: node } of configuration.members)
-        machine.apply({ index, nowMs: meta.nowMs, command: forgetting(node) });
+      for (const { id } of configuration.members) machine.apply({ index, nowMs: meta.nowMs, command: forgetting(id) });
       const seed = seedOf(meta.seed, `${clusterId} ${fingerprintOf(archive)}`);
       store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed } satisfies Meta);
+      await endLeasesOfRuns(store, meta.nowMs);
+      store.put(restoreKey, restoreOf(archive, node, { atMs: meta.nowMs, earlier: readRestore(store) }));
     }
     store.del(configurationKey);
     store.advance(index, header.term);
@@ -172,6 +176,17 @@ async function beginNewCluster(archive: Inspected, { dataDir, clusterId }: NewNo
     throw error;
   }
   await store.close();
+}
+
+/** All nodes must get the same mark. A cluster of one can have a random one, so that it differs if a restore is repeated. */
+function restoreOf(
+  archive: Inspected,
+  { clusterId, members }: NewNode,
+  { atMs, earlier }: { readonly atMs: number; readonly earlier: Restore | undefined },
+): Restore {
+  const origin = members.length === 1 ? randomUUID() : `${clusterId} ${fingerprintOf(archive)}`;
+  const mark = createHash("sha256").update(origin).digest("hex").slice(0, 16);
+  return { mark, index: archive.header.index, atMs, ...(earlier && { earlierMark: earlier.mark }) };
 }
 
 /** Equal for two archives only if they have the same records at the same place in the log. */

@@ -11,16 +11,21 @@ const loadPage = 10_000;
 
 export async function loadIndexes(store: Pick<Store, "range">, machine: Machine): Promise<void> {
   const pending: [number, PendingRecord | string][] = [];
-  for await (const [key, record] of all(store, "p\0", "p\u0001"))
+  for await (const [key, record] of recordsBetween(store, "p\0", "p\u0001"))
     pending.push([Number(key.slice(2)), record as PendingRecord | string]);
   const demands: Demand[] = [];
-  for await (const [, demand] of all(store, "q\0", "q\u0001")) demands.push(demand as Demand);
+  for await (const [, demand] of recordsBetween(store, "q\0", "q\u0001")) demands.push(demand as Demand);
   const rows: string[] = [];
-  for await (const [key] of all(store, "l\0", "l\u0001")) rows.push(key);
+  for await (const [key] of recordsBetween(store, "l\0", "l\u0001")) rows.push(key);
   machine.load(pending, demands, rows);
 }
 
-async function* all(store: Pick<Store, "range">, first: string, lt: string): AsyncGenerator<[string, unknown]> {
+/** The records from the key `first` to below `lt`, page by page. */
+export async function* recordsBetween(
+  store: Pick<Store, "range">,
+  first: string,
+  lt: string,
+): AsyncGenerator<[string, unknown]> {
   for (let gte = first; ;) {
     const page = await store.range({ gte, lt, limit: loadPage });
     yield* page;

@@ -21,8 +21,20 @@ export const logIndex = cell(0);
 /** The query before the `#`, which holds for all views. */
 export const settings = Object.fromEntries(new URLSearchParams(location.search));
 
+/** The `Slct-Restore` in the first response of a node. It is null if the cluster was not restored. */
+let firstRestore: string | null | undefined;
+
+/** Reloading drops all that the page has read, and each dialog that was opened for it. */
+function reloadAfterRestore({ headers }: Response): void {
+  if (!headers.has("slct-index")) return;
+  const restore = headers.get("slct-restore");
+  if (firstRestore === undefined) firstRestore = restore;
+  else if (restore !== null && restore !== firstRestore) location.reload();
+}
+
 async function fetchAndNoteIndex(url: string, init: RequestInit) {
   const response = await fetch(url, { ...init, cache: "no-store" });
+  reloadAfterRestore(response);
   logIndex.set(Math.max(logIndex.get(), Number(response.headers.get("slct-index"))));
   return response;
 }

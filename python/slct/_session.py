@@ -111,8 +111,13 @@ class Session:
         serves = write_serves(self._queues[queue])
         is_empty = has_worked = has_failed = is_in_doubt = False
         undeclared = list(self._definitions.get(queue, ()))
+        restore = self._transport.restore
         while not self._stopping.is_set():
             try:
+                # The backup of a restored cluster may lack the definitions.
+                if restore != self._transport.restore:
+                    restore = self._transport.restore
+                    undeclared = list(self._definitions.get(queue, ()))
                 # A task that is polled before its limits are stored would pass them.
                 while undeclared:
                     await self._transport.send(self._requests.declare(queue, undeclared[0]))

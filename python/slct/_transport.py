@@ -48,6 +48,8 @@ class Transport:
         self.nodes.prefer(self._random.choice(settings.endpoints))
         self._retry_for = retry_for
         self._has_warned = False
+        self.restore: str | None = None
+        """The last `Slct-Restore` of a node. It changes when the cluster is restored from a backup."""
         # These are by process ID: a child of `fork` must not use the sockets of its parent.
         self._idle: defaultdict[tuple[int, str], list[httpx.AsyncHTTPTransport]] = defaultdict(list)
         self._checks: dict[tuple[int, str], tuple[float, asyncio.Task[bool]]] = {}
@@ -67,6 +69,8 @@ class Transport:
         while True:
             attempt = failover.attempt(time.monotonic())
             outcome = await self._locate_and_attempt(attempt, request, headers)
+            if isinstance(outcome, Response):
+                self.restore = outcome.headers.get("slct-restore", self.restore)
             if is_served(outcome):
                 self._turns[os.getpid()].note_served()
             step = failover.judge(outcome, time.monotonic())

@@ -38,7 +38,22 @@ export function tokenNameOf(requester: Requester, hasToken: boolean): Access["to
     ));
 }
 
-const indexesOf = new WeakMap<Requester, JournalIndexes>();
+const keptIndexes = new WeakMap<Requester, { readonly restore: string | undefined; readonly all: JournalIndexes }>();
+
+/** After a restore, a journal with the same ID can have other entries. */
+function indexesOf(requester: Requester): JournalIndexes {
+  const { restore } = requester.transport;
+  const kept = keptIndexes.get(requester);
+  if (kept !== undefined && kept.restore === restore) return kept.all;
+  const all: JournalIndexes = new Map<string, never>();
+  keptIndexes.set(requester, { restore, all });
+  return all;
+}
+
+/** Changes when the client notices that its cluster was restored from a backup. */
+export function restoreOf(client: object | undefined): string | undefined {
+  return accessOf(client)?.requester.transport.restore;
+}
 
 /** The same in the copies of the SDK that `import` and `require` load. */
 const accessKey = Symbol.for("slct.access");
@@ -68,10 +83,10 @@ export function codingOf({ codecs, store, histories }: Access, { signal, timeout
  */
 export function serviceOf(access: Access, options: ReadOptions): Service {
   const { requester, clock, codecs, newSeed } = access;
-  const indexes: JournalIndexes = indexesOf.get(requester) ?? new Map<string, never>();
-  indexesOf.set(requester, indexes);
   return {
-    indexes,
+    get indexes() {
+      return indexesOf(requester);
+    },
     request({ method, path, query: { wait, ...query } = {}, body, ...headers }) {
       const own = Object.assign({}, options, { requestId: undefined }, headers);
       return requester.call(method, path, own, {

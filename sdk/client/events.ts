@@ -5,7 +5,7 @@
  */
 import type { EventOut, EventsOut, ProblemOut } from "../../protocol/answers.js";
 import { sleep } from "./clock.js";
-import { isSlctError } from "../values/errors.js";
+import { isSlctError, SlctError } from "../values/errors.js";
 import type { Duration } from "../values/duration.js";
 import { legOf, type ReadOptions, type Requester } from "./request.js";
 import { problemError } from "./refusal.js";
@@ -42,6 +42,8 @@ export type EventCalls = ReturnType<typeof eventCalls>;
 
 export function eventCalls(requester: Requester) {
   const { transport } = requester;
+  /** What the client knew of restores when it got its last page. */
+  let lastPage: { readonly restore: string | undefined } | undefined;
 
   /** The current log index. With it, a stream that breaks before its first event can continue without a gap. */
   async function now(options: EventsOptions): Promise<number> {
@@ -58,20 +60,30 @@ export function eventCalls(requester: Requester) {
     async listEvents(options: ListEventsOptions = {}): Promise<readonly EventOut[]> {
       const { after, prefix, limit } = options;
       const content = { query: { after, prefix, limit }, waitMs: legOf(options.wait) };
-      return (await requester.call<EventsOut>("GET", "/events", options, content)).Events;
+      const before = lastPage;
+      const { Events } = await requester.call<EventsOut>("GET", "/events", options, content).finally(() => {
+        lastPage = { restore: transport.restore };
+      });
+      if (before !== undefined && after !== undefined) checkRestore(transport, before.restore, after);
+      return Events;
     },
 
     /**
      * Yields each new event once, in order, until `signal` aborts.
-     * @throws SlctError `compacted` if it has missed events. Read the states again, and then follow the new events
+     * @throws SlctError `compacted` if it has missed events, or the cluster was restored. Read the states again, and then follow the new events
      */
     async *events(options: EventsOptions = {}): AsyncGenerator<EventOut> {
       const { signal } = options;
       try {
         let seen = options.after ?? (await now(options));
+        let lastConnection = options.after === undefined ? { restore: transport.restore } : undefined;
+        const onOpen = () => {
+          if (lastConnection !== undefined) checkRestore(transport, lastConnection.restore, seen);
+          lastConnection = { restore: transport.restore };
+        };
         for (;;) {
           try {
-            for await (const { index, events } of connection(transport, options, seen)) {
+            for await (const { index, events } of connection(transport, options, { last: seen, onOpen })) {
               yield* events;
               seen = index;
             }
@@ -87,11 +99,23 @@ export function eventCalls(requester: Requester) {
   };
 }
 
+/**
+ * A restored cluster uses the indexes behind its backup for other events.
+ * @param before the restore that the client knew of when it got the index `after`
+ * @throws SlctError `compacted`
+ */
+function checkRestore({ restore }: Requester["transport"], before: string | undefined, after: number): void {
+  const lastIndex = Number.parseInt(restore ?? "");
+  if (restore === before || after <= lastIndex) return;
+  const message = `The cluster was restored from a backup that ends at index ${lastIndex}, before your index ${after}.`;
+  throw new SlctError("compacted", message, { details: { Floor: lastIndex + 1 } });
+}
+
 /** Reads one connection. Yields the events of one log index at a time. */
 async function* connection(
   transport: Requester["transport"],
   options: EventsOptions,
-  last: number,
+  { last, onOpen }: { readonly last: number; readonly onOpen: () => void },
 ): AsyncGenerator<{ readonly index: number; readonly events: readonly EventOut[] }> {
   const { prefix } = options;
   const over = new AbortController();
@@ -100,6 +124,7 @@ async function* connection(
   try {
     const call = { method: "GET", path: "/events", query: { prefix }, headers, signal, endless: true } as const;
     const response = await transport.open(call);
+    onOpen();
     let events: EventOut[] = [];
     for await (const { event, data, id } of parts(response)) {
       if (event === "error") throw problemError(JSON.parse(data ?? "") as ProblemOut);

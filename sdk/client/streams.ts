@@ -55,7 +55,7 @@ export function streamCalls(access: Access) {
   return {
     /**
      * Yields each value of a stream once, in order. It ends when the run has ended and all values are read.
-     * @throws SlctError `not_found`, even if the run is deleted or replaced while you read
+     * @throws SlctError `not_found`, even if the run is deleted or replaced while you read, or a restore removes values that you got
      */
     async *subscribe<T = Json>(
       id: string,
@@ -96,7 +96,8 @@ async function* valuesFrom(access: Access, first: Question): AsyncGenerator<Stre
     hasRoute && access.codecs.length === 0 ? first : { ...first, from: first.from - (first.from % batchMax) };
   for (let seen = 0; ;) {
     const page = await (hasRoute ? readPage : receiveBatch)(access, question);
-    const run = question.run ?? page.Run;
+    // After a restore, the node accepts the earlier mark only as far as the backup reaches.
+    const run = question.run !== undefined && isSameRun(question.run, page.Run) ? question.run : page.Run;
     const values = [...page.Values];
     for (const { Offset, Encoded } of page.Batches ?? [])
       values.push(...valuesIn((await decode(access.codecs, { ...Encoded })) as unknown as Batch, Offset, run));

@@ -144,6 +144,7 @@ export class Transport {
   #embedded: Address | "away" | undefined;
   #index = 0;
   #clusterVersion: number | undefined;
+  #restore: string | undefined;
 
   /** @param interceptors their hook `request` runs around batches and checks of nodes, which outlast the call that began them */
   constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
@@ -184,6 +185,11 @@ export class Transport {
     return this.#clusterVersion;
   }
 
+  /** The last `Slct-Restore` of a node. When it changes, all that was learned from earlier answers may be wrong. */
+  get restore(): string | undefined {
+    return this.#restore;
+  }
+
   /** Undefined if requests go through a `fetch` of the user. */
   get target(): Target | undefined {
     if (!this.#isDirect) return undefined;
@@ -221,13 +227,17 @@ export class Transport {
   async #persist<T extends Head>(local: Call, ask: Ask<T>): Promise<T> {
     const call = (local.namespace ?? this.namespace).request(local);
     const { clock } = this;
-    const init = this.#init(call);
+    let init = this.#init(call);
+    let restore = this.#restore;
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
     let pauseMs = this.#retry.pauseMs;
     let { inOrder } = this.#endpoints;
     let limited: SlctError | undefined;
     for (let tries = 0, silences = 0; ;) {
       call.signal?.throwIfAborted();
+      // A restored cluster may never reach the log index for which the request asks.
+      if (restore !== this.#restore) init = this.#init(call);
+      restore = this.#restore;
       // The only endpoint may have moved.
       if (inOrder.length === 1) ({ inOrder } = this.#endpoints);
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
@@ -331,6 +341,11 @@ export class Transport {
   }
 
   #see(head: Head): void {
+    const restore = head.headers.get("slct-restore");
+    if (restore && restore !== this.#restore) {
+      this.#restore = restore;
+      this.#index = 0;
+    }
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
     this.#clusterVersion = Number(head.headers.get("slct-cluster-version")) || this.#clusterVersion;

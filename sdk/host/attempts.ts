@@ -5,6 +5,7 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { RunningData } from "../../protocol/run.js";
+import { restoreOf } from "../client/access.js";
 import type { Run } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import { Failure, remoteError, writeError } from "../values/errors.js";
@@ -20,13 +21,24 @@ const waitingLengthMax = 4 * 1024 * 1024;
 /** What a waiting value costs besides its text. */
 const valueWeight = 200;
 
-/** The same for no two attempts, even if a retry has repeated a step with its key. The ID of the run comes after a space. */
+type Attempt = Pick<StepContext, "idempotencyKey" | "attempt">;
+
+/**
+ * The same for no two attempts, even if a retry or a restore has repeated a step with its key. After a restore that step may
+ * have other arguments, so it must not get the result that the worker has kept. The ID of the run comes after a space.
+ */
 export function attemptId(
-  id: string,
+  { id, restore }: { readonly id: string; readonly restore: string | undefined },
   { retried }: Pick<RunningData, "retried">,
-  step: Pick<StepContext, "idempotencyKey" | "attempt">,
+  step: Attempt,
 ): string {
-  return `${step.idempotencyKey}.${retried?.round ?? 0}.${step.attempt} ${id}`;
+  const inCluster = restore === undefined ? "" : `@${restore}`;
+  return `${step.idempotencyKey}.${retried?.round ?? 0}.${step.attempt}${inCluster} ${id}`;
+}
+
+/** Undefined if the attempt has begun in a cluster that was not restored. */
+export function restoreIn(attempt: string): string | undefined {
+  return /^[^ @]*@(\S+) /.exec(attempt)?.[1];
 }
 
 export interface Order {
@@ -55,15 +67,26 @@ interface Held {
 export class Attempts {
   /** Characters of published values that wait. */
   weight = 0;
+  /** The client of the session, which knows whether the cluster was restored. */
+  client: object | undefined;
   /** The IDs of the attempts that the worker has from earlier sessions. */
-  readonly kept: ReadonlySet<string>;
+  readonly #kept: ReadonlySet<string>;
   readonly #link: Link;
   /** By the ID of the run, while it has an execution. */
   readonly #held = new Map<string, Held>();
 
   constructor(link: Link, kept: readonly string[]) {
     this.#link = link;
-    this.kept = new Set(kept);
+    this.#kept = new Set(kept);
+  }
+
+  /** Whether the worker has this attempt from an earlier session. */
+  isKept(run: Run, step: Attempt): boolean {
+    return this.#kept.has(this.#idOf(run, step));
+  }
+
+  #idOf({ origin, data }: Run, step: Attempt): string {
+    return attemptId({ id: origin.id, restore: restoreOf(this.client) }, data, step);
   }
 
   /** @returns the message with the result. @throws the error of the attempt */
@@ -87,7 +110,7 @@ export class Attempts {
         else stream.add(message, { onStored: () => this.#link.send({ Is: "stored", N: n }), onRefused: abort });
         return message.Is === "ended";
       };
-      n = this.#link.ask((N) => lineOf(N, order, step), {
+      n = this.#link.ask((N) => lineOf({ N, ID: this.#idOf(order.run, step) }, order, step), {
         fail,
         take: (message) => {
           if (message.Is === "turns") throw wrong(`question ${message.N} needs ended, not turns`);
@@ -139,8 +162,11 @@ export class Attempts {
   }
 }
 
-function lineOf(N: number, { run, number, op }: Order, step: StepContext): string {
-  const ID = attemptId(run.origin.id, run.data, step);
+function lineOf(
+  { N, ID }: { readonly N: number; readonly ID: string },
+  { number, op }: Order,
+  step: StepContext,
+): string {
   const { attempt: Attempt, idempotencyKey: Key, lastDetails: LastDetails } = step;
   return JSON.stringify({ Is: "attempt", N, Run: number, Op: op, ID, Attempt, Key, LastDetails });
 }

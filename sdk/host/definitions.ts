@@ -34,6 +34,7 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
   const options = {
     version: Version,
     ...present({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
+    ...present({ idempotencyKeys: declared.IdempotencyKeys }),
     ...(Concurrency && { concurrency: [Concurrency].flat().map(limitOf) }),
     ...(Rate && { rate: [Rate].flat().map(limitOf) }),
   };

@@ -8,7 +8,7 @@ import { secret } from "../process/effects.js";
 import { withOrigin } from "../process/guard.js";
 import type { Instance, OwnContext, RemoteCode } from "../process/instance.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
-import { attemptId, type Attempts } from "./attempts.js";
+import type { Attempts } from "./attempts.js";
 import { Branches, type Branch } from "./branches.js";
 import { Commands } from "./commands.js";
 import { Dialogue, type Numbers } from "./dialogue.js";
@@ -89,7 +89,7 @@ export class Execution implements RemoteCode {
   }
 
   hasBegun(step: Pick<StepContext, "idempotencyKey" | "attempt">): boolean {
-    return this.#surroundings.attempts.kept.has(attemptId(this.id, this.#instance.run.data, step));
+    return this.#surroundings.attempts.isKept(this.#instance.run, step);
   }
 
   stored(): void {

@@ -40,6 +40,7 @@ export interface DeclaredWorkflow {
   readonly Timeout?: number;
   readonly Priority?: number;
   readonly Keep?: "timeline" | "result";
+  readonly IdempotencyKeys?: "random" | "id";
   readonly Labels?: readonly string[];
   readonly Migrate?: boolean;
   readonly Concurrency?: DeclaredLimit<number> | readonly DeclaredLimit<number>[];

@@ -141,6 +141,7 @@ const workflow = object(
   { Name: name, Version: name },
   {
     ...{ Timeout: ms, Priority: whole, Keep: oneOf("timeline", "result"), Labels: listOf(name), Migrate: flag },
+    IdempotencyKeys: oneOf("random", "id"),
     ...{ Concurrency: limitsOf(count), Rate: limitsOf(name) },
   },
 );

@@ -2,6 +2,7 @@
  * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the pulses.
  */
 import { present } from "../../protocol/frozen/present.js";
+import { restoreOf } from "../client/access.js";
 import type { AnyProcess } from "../process/definition.js";
 import type { Level } from "../process/log.js";
 import { schedules } from "../schedules.js";
@@ -63,7 +64,7 @@ export class Serving {
     const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
     const own = { ...given, ...present({ clock, concurrency, cached, lease }) };
     const settings = settingsOf(own);
-    const inheritance = (this.#inheritance = new Inheritance(worker, Attempts));
+    const inheritance = (this.#inheritance = new Inheritance(worker, Attempts, restoreOf(client)));
     const hooks = {
       opening: inheritance.resumed.bind(inheritance),
       noContact: (error: unknown) => void (isSlctError(error, "unauthorized", "forbidden") && onEnd(error)),

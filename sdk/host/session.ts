@@ -81,6 +81,7 @@ export class Session implements Surroundings {
   /** @returns begins the session. @throws SlctError if it cannot begin */
   async prepare(given: Connection): Promise<() => void> {
     const connection = { ...given, client: this.journals.limiting(given.client) };
+    this.attempts.client = given.client;
     const { id: Session, bodyBytesMax: BytesMax, hello } = this.#options;
     const { signal } = this.#life;
     const work = hello.Check ? await this.#prepareCheck(connection) : await this.#prepareServing(connection);

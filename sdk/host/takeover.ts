@@ -10,7 +10,7 @@ import { prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import { returnedIn, type JournalEntry, type StoredData } from "../../protocol/run.js";
 import type { CallOptions, Client } from "../client.js";
-import { attemptId } from "./attempts.js";
+import { attemptId, restoreIn } from "./attempts.js";
 
 export type Lease = LeasesOut["Leases"][number];
 
@@ -54,12 +54,15 @@ const keptMsMin = 5 * 60_000;
 /** What a worker has of its earlier sessions. */
 export class Inheritance {
   readonly #worker: string;
+  readonly #restore: string | undefined;
   /** By the ID of the run, until it is opened: the IDs of its attempts. */
   readonly #attempts = new Map<string, Set<string>>();
 
-  constructor(worker: string, attempts: readonly string[]) {
+  /** @param restore that of the cluster. The attempts from before it do not count */
+  constructor(worker: string, attempts: readonly string[], restore?: string) {
     this.#worker = worker;
-    for (const id of attempts) this.add(id.slice(id.indexOf(" ") + 1)).add(id);
+    this.#restore = restore;
+    for (const id of attempts) if (restoreIn(id) === restore) this.add(id.slice(id.indexOf(" ") + 1)).add(id);
   }
 
   /** The worker has held this run all the time. */
@@ -79,7 +82,10 @@ export class Inheritance {
     // Before a step with one attempt begins, its host stores that the worker has died in it.
     const isWrong = (entry: JournalEntry) => {
       if (errorOf(entry)?.message !== died(entry.is, 1).message) return false;
-      const id = attemptId(state.ID, data, { idempotencyKey: idempotencyKey(data, entry), attempt: 1 });
+      const id = attemptId({ id: state.ID, restore: this.#restore }, data, {
+        idempotencyKey: idempotencyKey(data, entry),
+        attempt: 1,
+      });
       const neverCame = isUnbroken && entry.w === this.#worker && state.UpdatedAt - (entry.t ?? 0) < keptMsMin;
       return kept.has(id) || neverCame;
     };

@@ -28,6 +28,11 @@ export interface DefinitionOptions<Input>
    * a failed run keeps its input and steps.
    */
   readonly keep?: "timeline" | "result";
+  /**
+   * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is started
+   * again with its ID, as after a restore, repeats its steps with the same keys. Default `random`.
+   */
+  readonly idempotencyKeys?: "random" | "id";
 }
 
 /** The options of {@link process} with a `migrate` that a program can call. */
@@ -67,6 +72,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly keepsOlderWays?: true;
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
+  /** It has `idempotencyKeys: "id"`. */
+  readonly hasKeysOfId?: true;
   readonly signals?: Signals | undefined;
   readonly requests?: Requests | undefined;
   /** The variables that are also labels. */
@@ -113,6 +120,7 @@ export function define<Input, Output>(
     ...(timeout !== undefined && { timeout }),
     ...(priority !== undefined && { priority }),
     ...(keep && { keepOf: () => keep }),
+    ...(options.idempotencyKeys === "id" && { hasKeysOfId: true as const }),
   };
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);

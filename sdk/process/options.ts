@@ -46,6 +46,7 @@ export const processKinds = {
   timeout: timeLimit,
   priority: whole,
   keep,
+  idempotencyKeys: oneOf("random", "id"),
 };
 
 /** workflow.ts throws for a signal or a request without a schema. */

@@ -48,6 +48,7 @@ import type { Admitted } from "../../protocol/admission.js";
 import { prefixOf } from "../../protocol/names.js";
 import { returnedIn, type StoredData } from "../../protocol/run.js";
 import type { Labels } from "../../protocol/labels.js";
+import { restoreOf } from "../client/access.js";
 import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
@@ -63,6 +64,7 @@ import { shortened } from "../../protocol/shorten.js";
 import { stopping } from "../session/held.js";
 import { firstLineOf } from "../session/returns.js";
 import type { Patch, Step } from "../session/types.js";
+import { withKeysOfId } from "./keys-of-id.js";
 import { subjectOf } from "./logger.js";
 import { Notices } from "./notices.js";
 import { endedAgain, leftFor, open } from "./opening.js";
@@ -104,9 +106,10 @@ async function prepare(
   runtime: Runtime,
 ): Promise<Activation | void> {
   if (data.gaps) return holder.store(await completeRewind(state, data, holder, runtime));
-  const admitted = await admission(state, data, holder, runtime);
-  if (admitted === undefined) return;
-  const life = `${state.CreatedAt} ${data.seed}`;
+  const begun = await admission(state, data, holder, runtime);
+  if (begun === undefined) return;
+  const admitted = { ...begun, data: await withKeysOfId(state, begun.data, holder, runtime) };
+  const life = `${restoreOf(holder.client)} ${state.CreatedAt} ${admitted.data.seed}`;
   const outbox = await openOutbox(state.ID, admitted.data, holder);
   const runner =
     runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));

@@ -6,7 +6,7 @@ import type { NamedLimit } from "../../protocol/definitions.js";
 import { has } from "../../protocol/frozen/features.js";
 import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
 import type { Client } from "../client.js";
-import { accessOf } from "../client/access.js";
+import { accessOf, restoreOf } from "../client/access.js";
 import type { Clock } from "../client/clock.js";
 import { declareDefinitions, definitionsOfType } from "../client/limits.js";
 import type { CallOptions } from "../client/request.js";
@@ -188,7 +188,7 @@ const risingMs = [100, 400, 1500];
 export interface Declaring {
   /** For a worker with limits, it resolves when the cluster has them or a request has failed. */
   readonly begun: Promise<void> | undefined;
-  /** To be called after answers of the cluster, because they tell when its version has risen. */
+  /** To be called after answers of the cluster, because they tell when its version has risen or it was restored. */
   heard(): void;
   stop(): void;
 }
@@ -206,9 +206,12 @@ export function startDeclaring(
   let begin = (): void => undefined;
   let cancel = (): void => undefined;
   let awaitsVersion = false;
+  /** The restore that the cluster had told when it stored the definitions. A later one may have removed them. */
+  let declaredIn: { readonly restore: string | undefined } | undefined;
   const repeatAfter = (ms: number) => void (signal.aborted || (cancel = clock.after(ms, attempt)));
   const declare = async () => {
     if (await declarations.declare(client, { signal, onRetry: begin, worker })) {
+      declaredIn = { restore: restoreOf(client) };
       // If the newer workers go, this is a rollback.
       if (declarations.isOld) repeatAfter(pauseMs);
       return begin();
@@ -220,13 +223,19 @@ export function startDeclaring(
     begin();
   };
   const attempt = () => {
+    cancel();
     awaitsVersion = false;
+    declaredIn = undefined;
     declare().catch(() => (begin(), repeatAfter(pauseMs)));
   };
   queueMicrotask(attempt);
   return {
     begun: hasLimits ? new Promise<void>((resolve) => (begin = resolve)) : undefined,
-    heard: () => void (awaitsVersion && has(client.clusterVersion ?? 0, "takes") && attempt()),
+    heard() {
+      const hasRisen = awaitsVersion && has(client.clusterVersion ?? 0, "takes");
+      const isRestored = declaredIn !== undefined && declaredIn.restore !== restoreOf(client);
+      if (hasRisen || isRestored) attempt();
+    },
     stop: () => (controller.abort(), cancel()),
   };
 }

@@ -67,7 +67,7 @@ const defaults = { cached: 1000, foreignMs: 2000 } as const;
 
 interface Kept {
   readonly runner: Runner;
-  /** Creation time and seed. A deleted state that is created again is another process. */
+  /** The restore of its cluster, its creation time and its seed. If one of them differs, the stored run is another one. */
   readonly life: string;
 }
 

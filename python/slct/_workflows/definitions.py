@@ -152,6 +152,7 @@ def workflow(
     keep: Literal["result"] | None = None,
     labels: Sequence[str] = (),
     migrate: bool = False,
+    idempotency_keys: Literal["random", "id"] | None = None,
 ) -> _Decorator:
     """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
 
@@ -165,6 +166,8 @@ def workflow(
         keep: With `"result"`, a run that completes keeps neither its input nor its steps.
         labels: The names of variables that are also labels of the run.
         migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.
+        idempotency_keys: With `"id"`, the keys of a run and of its children follow from the ID of the run. So a run
+            that is started again with its ID, as after a restore, repeats its steps with the same keys.
     """
     options = given(
         Concurrency=_write_limits(concurrency),
@@ -174,6 +177,7 @@ def workflow(
         Keep=keep,
         Labels=([labels] if isinstance(labels, str) else list(labels)) or None,
         Migrate=migrate or None,
+        IdempotencyKeys=idempotency_keys,
     )
 
     def define(function: Callable[..., Any], /) -> Workflow[Any, Any]:

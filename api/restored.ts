@@ -1,0 +1,31 @@
+/**
+ * Tells programs that kept running that their cluster was restored from a backup.
+ *
+ * Each response has the header `Slct-Restore`. Workers of all releases also take a run for another one if its time of
+ * creation differs, and so do the readers of a stream. So a restored cluster shows them a time that is later by a fraction of
+ * a millisecond, and they drop what they remember. The records, and all other responses, keep the true time.
+ */
+import type { Restore } from "../cluster/store/restore-record.js";
+import type { HandOut } from "../select/outcome.js";
+import { isWorkflowRun } from "../select/run-state.js";
+
+/** A number with the size of a time has 12 bits for a fraction. */
+const fractions = 4096;
+
+export function restoreHeader({ mark, index }: Restore): string {
+  return `${index}-${mark}`;
+}
+
+/** @param mark that of the restore. Without one, the time stays as it is */
+export function markedTime(createdAtMs: number, mark: string | undefined): number {
+  if (mark === undefined) return createdAtMs;
+  const fraction = 1 + (Number.parseInt(mark.slice(0, 8), 16) % (fractions - 1));
+  return createdAtMs + fraction / fractions;
+}
+
+/** The hand-out as a worker gets it. No worker can remember a run that was created after the restore. */
+export function forWorker(handOut: HandOut, restore: Restore | undefined): HandOut {
+  const { state, data } = handOut;
+  if (restore === undefined || state.createdAtMs > restore.atMs || !isWorkflowRun(state, data)) return handOut;
+  return { ...handOut, state: { ...state, createdAtMs: markedTime(state.createdAtMs, restore.mark) } };
+}

@@ -1,0 +1,23 @@
+/**
+ * What a restored cluster knows of its restore. Programs that kept running remember things that the restore has removed,
+ * and this record lets the nodes tell them so (api/restored.ts). No entry of the log changes it.
+ */
+import type { View } from "../../select/view.js";
+
+export interface Restore {
+  /** Differs between two restores: 16 hex digits. */
+  readonly mark: string;
+  /** The log index and the log time that the backup reaches. */
+  readonly index: number;
+  readonly atMs: number;
+  /** The mark of the cluster that has made the backup, if that was a restored one too. */
+  readonly earlierMark?: string;
+}
+
+/** Not a key of the engine (select/keys.ts). */
+export const restoreKey = "n\0restore";
+
+/** Undefined if the cluster has not begun with a backup. */
+export function readRestore(view: Pick<View, "get">): Restore | undefined {
+  return view.get(restoreKey) as Restore | undefined;
+}

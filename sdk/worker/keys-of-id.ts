@@ -1,0 +1,43 @@
+/**
+ * Gives a run the idempotency keys that follow from its ID, if its workflow asks for them.
+ *
+ * The second half of a seed is the source of all keys of a run and of its children (protocol/random.ts). It is stored before
+ * the first step begins, so repairs and workers of every release use the same keys.
+ */
+import type { StateOut } from "../../protocol/answers.js";
+import { readData } from "../../protocol/format.js";
+import { scheduleName } from "../../protocol/names.js";
+import { keySeed } from "../../protocol/random.js";
+import type { StoredData } from "../../protocol/run.js";
+import { sha256 } from "../values/bytes.js";
+import { write } from "../values/coding.js";
+import type { Holder } from "./holder.js";
+import type { Runtime } from "./runtime.js";
+
+const seedDigits = 32;
+
+/** @returns the data with which the code runs */
+export async function withKeysOfId(
+  { ID }: StateOut,
+  data: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<StoredData> {
+  if (!hasUnusedKeys(data) || !runtime.registry.find(readData(data)).process.hasKeysOfId) return data;
+  const namespace = holder.client?.namespace;
+  const globalId = namespace ? `${namespace}:${ID}` : ID;
+  const keys = (await sha256(new TextEncoder().encode(globalId))).slice(0, seedDigits);
+  if (keySeed(data.seed) === keys) return data;
+  const keyed = { ...data, seed: data.seed.slice(0, seedDigits) + keys };
+  await holder.store({ Data: await write(runtime.codingFor(holder), keyed) }, true);
+  return keyed;
+}
+
+/**
+ * A repair decides about the keys of its run, and a parent about those of its children: both must be able to give new ones.
+ * A schedule gives each of its runs an ID of its own.
+ */
+function hasUnusedKeys({ journal, ended, retries, retried, parent }: StoredData): boolean {
+  const isUnbegun = journal?.length === 0 && (ended ?? retries ?? retried) === undefined;
+  return isUnbegun && (parent === undefined || parent.startsWith(scheduleName));
+}

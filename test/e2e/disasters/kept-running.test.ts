@@ -1,0 +1,191 @@
+/** Programs keep running while their cluster is restored to an earlier moment. They must not act on what it has removed. */
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, onTestFinished, test } from "vitest";
+import { createClient, type Client } from "../../../sdk/client.js";
+import { typed, workflow } from "../../../sdk/sdk.js";
+import type { WorkerOptions } from "../../../sdk/worker/options.js";
+import { releases, type Version } from "../../sdk/releases.js";
+import { TestCluster, waitFor } from "../harness.js";
+
+const restoreScript = join(import.meta.dirname, "../../../dist/scripts/restore.js");
+const versions = Object.keys(releases) as Version[];
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
+
+/** One node. `restore` replaces it by a new one at the same port, with the records of the last `backUp`. */
+async function openSite() {
+  const root = mkdtempSync(join(tmpdir(), "slct-restored-"));
+  const file = join(root, "backup");
+  let cluster = await TestCluster.open(1);
+  let restores = 0;
+  onTestFinished(() => cluster.close().then(() => rmSync(root, { recursive: true, force: true })));
+  const endpoints = cluster.member("n1").api;
+  return {
+    endpoints,
+    client: createClient({ endpoints }),
+    async backUp() {
+      writeFileSync(file, Buffer.from(await (await fetch(`${endpoints}/cluster/backup`)).arrayBuffer()));
+    },
+    async restore() {
+      const { port } = cluster;
+      const dir = join(root, `restored-${++restores}`);
+      const flags = ["--from", file, "--data", dir, "--nodes", "1", "--port", String(port)];
+      await promisify(execFile)(process.execPath, [restoreScript, ...flags]);
+      await cluster.close();
+      cluster = TestCluster.over(dir, port, 1);
+      await cluster.startAll();
+    },
+  };
+}
+
+/** A worker that reaches the node only while its gate is open. */
+function gatedWorker(version: Version, endpoints: string, options: WorkerOptions) {
+  const gate = { isOpen: true, requests: new AbortController() };
+  const gated = (url: string, init: RequestInit) => {
+    if (!gate.isOpen) return Promise.reject(new TypeError("the gate is shut"));
+    return fetch(url, { ...init, signal: AbortSignal.any([gate.requests.signal, init.signal ?? []].flat()) });
+  };
+  const retry = { pauseMaxMs: 100 };
+  const client = releases[version].createClient({ endpoints, fetch: gated, retry });
+  const running = releases[version].worker({ ...options, client, logger, warn() {}, linger: 0 });
+  onTestFinished(() => (gate.isOpen ? running.stop() : void running.stop()));
+  return {
+    stop: () => running.stop(),
+    open: () => void Object.assign(gate, { isOpen: true, requests: new AbortController() }),
+    shut() {
+      gate.isOpen = false;
+      gate.requests.abort();
+    },
+  };
+}
+
+function waitsFor(client: Client, id: string, inbox: string) {
+  return waitFor(`${id} to wait for ${inbox}`, async () => {
+    const { Status, Selects } = await client.getState(id);
+    return Status === "waiting" && JSON.stringify(Selects).includes(`${id}/${inbox}`);
+  });
+}
+
+test("a worker of each release drops the run that it keeps in memory", async () => {
+  const site = await openSite();
+  const { client, endpoints } = site;
+  const processesOf = (version: Version) => [
+    releases[version].process(`payout-${version}`, { version: 1 }, async (p) => {
+      const amount = await p.recv(`${p.info.id}/amount`);
+      await p.recv(`${p.info.id}/approve`);
+      return p.step("pay", () => amount);
+    }),
+  ];
+  const startWorkers = () => versions.map((one) => gatedWorker(one, endpoints, { processes: processesOf(one) }));
+  const ids = versions.map((version) => `payout-${version}/17`);
+  const send = async (inbox: string, value: number, next?: string) => {
+    for (const id of ids) await client.send(`${id}/${inbox}`, value, { wait: "30s" });
+    for (const id of next ? ids : []) await waitsFor(client, id, next ?? "");
+  };
+  const keptRunning = startWorkers();
+  for (const version of versions) {
+    const [payout] = processesOf(version);
+    await releases[version].createClient({ endpoints }).start(payout!, null, { id: "17" });
+  }
+  for (const id of ids) await waitsFor(client, id, "amount");
+  await site.backUp();
+  await send("amount", 1_000_000, "approve");
+
+  for (const one of keptRunning) one.shut();
+  await site.restore();
+  const others = startWorkers();
+  await send("amount", 5, "approve");
+  await Promise.all(others.map((one) => one.stop()));
+  for (const one of keptRunning) one.open();
+  await send("approve", 1);
+
+  expect(await Promise.all(ids.map((id) => client.result(id)))).toEqual(ids.map(() => 5));
+});
+
+test("a worker cannot write back a signal with the lease that it had", async () => {
+  const site = await openSite();
+  const { client, endpoints } = site;
+  let finish = () => {};
+  const finished = new Promise<void>((resolve) => (finish = resolve));
+  const seen: unknown[] = [];
+  const payout = workflow("payout", { version: 1, signals: { amount: typed<number>() } }, async (p) => {
+    const checking = p.step("check", () => finished);
+    const { value } = await p.select({ amount: p.inbox("amount") });
+    await p.step("note", () => seen.push(value));
+    await checking;
+    return value;
+  });
+  const holder = gatedWorker("today", endpoints, { workflows: [payout], lease: "10m" });
+  const run = await client.start(payout, null, { id: "17" });
+  await waitFor("the step", async () => JSON.stringify((await client.getState(run.id)).Selects).includes("amount"));
+  await site.backUp();
+  await run.tell("amount", 1_000_000);
+  await waitFor("the signal", () => seen.length > 0);
+
+  holder.shut();
+  await site.restore();
+  await run.tell("amount", 5);
+  finish();
+  holder.open();
+
+  expect(await run.result()).toBe(5);
+});
+
+test("readers, limits and idempotency keys", async () => {
+  const site = await openSite();
+  const { client, endpoints } = site;
+  const keys: string[] = [];
+  const charge = workflow("charge", { version: 1 }, (p) => p.step("charge", (step) => keys.push(step.idempotencyKey)));
+  const order = workflow("order", { version: 1, idempotencyKeys: "id", concurrency: 3 }, async (p) => {
+    await p.step("reserve", (step) => keys.push(step.idempotencyKey));
+    await p.call(charge);
+  });
+  const echo = workflow("echo", { version: 1, signals: { word: typed<string>() } }, (p) =>
+    p.loop(null, async (_, p) => {
+      const { value } = await p.select({ word: p.inbox("word") });
+      await p.step("say", (step) => step.publish("words", value));
+      return null;
+    }),
+  );
+  const read = async (position: { from?: number; run?: string | undefined }) => {
+    const values = [];
+    for await (const one of client.subscribe("echo/1", "words", { ...position, follow: false })) values.push(one);
+    return values;
+  };
+  const say = async (word: string) => {
+    await client.tell("echo/1", "word", word);
+    return waitFor(word, async () => (await read({})).find(({ value }) => value === word));
+  };
+  gatedWorker("today", endpoints, { workflows: [echo] });
+  await client.start(echo, null, { id: "1" });
+  const { run } = await say("kept");
+  await site.backUp();
+
+  await say("lost");
+  gatedWorker("today", endpoints, { workflows: [order, charge] });
+  await (await client.start(order, null, { id: "1" })).result();
+  const session = createClient({ endpoints, freshness: "session" });
+  for (let n = 0; n < 100; n++) await client.makeChannel(`lost-${n}`, 1);
+  await session.getState("echo/1");
+  const events = client.events({ prefix: "later-" });
+  const next = events.next().catch((error: unknown) => error);
+  await client.listEvents({ after: client.index });
+  const lostIndex = client.index;
+  await site.restore();
+
+  expect((await session.getState("echo/1")).ID).toBe("echo/1");
+  expect(await next).toMatchObject({ code: "compacted" });
+  await say("new");
+  await say("newer");
+  expect((await read({ from: 1, run })).map(({ value }) => value)).toEqual(["new", "newer"]);
+  await expect(read({ from: 2, run })).rejects.toThrow(/was restored from a backup/);
+  await waitFor("the limit", async () => JSON.stringify(await client.listLimits()).includes("order"));
+  for (const id of ["1", "2"]) await (await client.start(order, null, { id })).result();
+  expect(keys.slice(2, 4)).toEqual(keys.slice(0, 2));
+  expect(new Set(keys).size).toBe(4);
+  for (let n = 0; client.index <= lostIndex; n++) await client.makeChannel(`new-${n}`, 1);
+  await expect(client.listEvents({ after: lostIndex })).rejects.toMatchObject({ code: "compacted" });
+});
