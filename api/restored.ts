@@ -5,7 +5,7 @@
  * creation differs, and so do the readers of a stream. So a restored cluster shows them a time that is later by a fraction of
  * a millisecond, and they drop what they remember. The records, and all other responses, keep the true time.
  */
-import type { Restore } from "../cluster/store/restore-record.js";
+import type { Restore } from "../select/restore.js";
 import type { HandOut } from "../select/outcome.js";
 import { isWorkflowRun } from "../select/run-state.js";
 

@@ -36,7 +36,7 @@ import { Requests } from "./requests/requests.js";
 import { snapshotHeader, Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
 import type { LogStore, Store } from "./storage.js";
 import { Sweeper } from "./values/sweeper.js";
-import type { Restore } from "./store/restore-record.js";
+import type { Restore } from "../select/restore.js";
 import type { ValuesTarget } from "./values/value-store.js";
 
 /** What the program around a node gives it, and is told by it. */

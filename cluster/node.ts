@@ -11,7 +11,7 @@ import type { Pulse } from "../protocol/pulse.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
-import type { Restore } from "./store/restore-record.js";
+import type { Restore } from "../select/restore.js";
 
 export interface Node {
   readonly id: NodeId;

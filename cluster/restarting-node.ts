@@ -19,7 +19,7 @@ import { seedOf } from "./members/cluster-mark.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";
 import { isReached, listChans, listStates, readChan, readingOf, readJournal, readState } from "./requests/queries.js";
-import { readRestore, type Restore } from "./store/restore-record.js";
+import { readRestore, type Restore } from "../select/restore.js";
 
 export interface RestartingNodeOptions {
   readonly id: string;

@@ -4,7 +4,7 @@
  *
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
-import { readRestore } from "../cluster/store/restore-record.js";
+import { readRestore } from "../select/restore.js";
 import { conversionOf } from "../cluster/requests/conversion.js";
 import { Feed } from "../cluster/requests/feed.js";
 import * as queries from "../cluster/requests/queries.js";

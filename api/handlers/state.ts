@@ -33,7 +33,7 @@ import { checkFeature, checkNewFields } from "../features.js";
 import { withRunTraits } from "../run-traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
-import type { Restore } from "../../cluster/store/restore-record.js";
+import type { Restore } from "../../select/restore.js";
 import { forWorker } from "../restored.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
 

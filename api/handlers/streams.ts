@@ -3,7 +3,7 @@
  *
  * It reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
  */
-import type { Restore } from "../../cluster/store/restore-record.js";
+import type { Restore } from "../../select/restore.js";
 import { SlctError } from "../../protocol/errors.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { pageMax } from "../../protocol/paths.js";

@@ -18,7 +18,7 @@ import { pause } from "../environment.js";
 import type { Host } from "../host.js";
 import type { Store } from "../storage.js";
 import { Claims } from "./claims.js";
-import { readRestore, type Restore } from "../store/restore-record.js";
+import { readRestore, type Restore } from "../../select/restore.js";
 import { Dispatcher } from "./dispatcher.js";
 import { Reports } from "./reports.js";
 import { CallbackSlots } from "./slots.js";

@@ -29,7 +29,7 @@ import { SegmentLog } from "../log/segment-log.js";
 import { incomingName, LevelIncoming } from "./incoming.js";
 import { storeName } from "./install.js";
 import { endLeasesOfRuns } from "./restored-leases.js";
-import { readRestore, restoreKey, type Restore } from "../store/restore-record.js";
+import { readRestore, restoreKey, type Restore } from "../../select/restore.js";
 import { LevelStore } from "../store/level-store.js";
 
 /** An archive that was read to its end and is valid. */

@@ -59,6 +59,10 @@ const own = {
 
 /** Codes of the service that the SDK also throws by itself. */
 const shared = {
+  compacted: error(
+    "The node no longer has the events after your index, or the cluster was restored from a backup.",
+    "Read the states again, and then follow the new events.",
+  ),
   bad_id: error("A name or an ID is empty, too long, or has a forbidden character.", "Choose another name.", fails),
   bad_request: error(
     "An argument or an option is wrong, or a repair does not fit the run.",

@@ -92,7 +92,7 @@ export const matrix: readonly Row[] = [
     from: within("api"),
     may: [
       within("api", "runs"),
-      /^select\/(types|command|outcome|gates\/translation)\.ts$/,
+      /^select\/(types|command|outcome|restore|run-state|gates\/translation)\.ts$/,
       builtin,
       /^(express|ajv|prom-client)(\/|$)/,
     ],

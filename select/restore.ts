@@ -2,7 +2,7 @@
  * What a restored cluster knows of its restore. Programs that kept running remember things that the restore has removed,
  * and this record lets the nodes tell them so (api/restored.ts). No entry of the log changes it.
  */
-import type { View } from "../../select/view.js";
+import type { View } from "./view.js";
 
 export interface Restore {
   /** Differs between two restores: 16 hex digits. */
@@ -14,7 +14,7 @@ export interface Restore {
   readonly earlierMark?: string;
 }
 
-/** Not a key of the engine (select/keys.ts). */
+/** No command reads or writes it, so it is not in keys.ts. */
 export const restoreKey = "n\0restore";
 
 /** Undefined if the cluster has not begun with a backup. */
