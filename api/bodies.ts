@@ -479,7 +479,12 @@ export const bodySchemas = {
     Cursor: maybe(["string"], { description: "From the answer before." }),
   }),
   BufferBody: Type.Object({ Buffer: maybe(["integer"], { minimum: 0, maximum: bufferMax }), ...makeOptions }),
-  CloseBody: Type.Object({ Value: json("What receivers get, those that wait and those that come.") }),
+  CloseBody: Type.Object({
+    Value: json("What receivers get, those that wait and those that come."),
+    KeepFor: maybe(["string"], {
+      description: 'The channel is deleted after this time, such as "30d". Default: it stays.',
+    }),
+  }),
   SendBody: Type.Object({ Data: json() }),
   EmptyBody: Type.Object({}, { description: "May be left out." }),
   MemberBody: Type.Object({

@@ -38,7 +38,7 @@ export type {
   SchemaResult,
   StandardSchema,
 } from "./values/channel.js";
-export type { AnyChannel, ListChannelsOptions, SelectOptions, WaitOptions } from "./client/channels.js";
+export type { AnyChannel, CloseOptions, ListChannelsOptions, SelectOptions, WaitOptions } from "./client/channels.js";
 export { systemClock } from "./client/clock.js";
 export type { Clock } from "./client/clock.js";
 export { encrypted, packed } from "./values/codec.js";

@@ -139,6 +139,7 @@ export const removedMax = 500;
 export function clearChan(txn: ChanTxn, chan: ChanDraft): void {
   removeValues(txn, { chan: chan.id, first: chan.first, count: chan.count });
   if (chan.ownedKey !== undefined) disarm(txn, chan.ownedKey);
+  if (chan.closed?.deadlineKey !== undefined) disarm(txn, chan.closed.deadlineKey);
   if (chan.closed?.atMs !== undefined) txn.closed -= 1;
   const first = chan.first + chan.count;
   const nothing = { explicit: false, buffer: 0, count: 0, closed: undefined, owners: [], ownedKey: undefined };

@@ -7,7 +7,7 @@ import { chanRecord, clearChan, isIdle, isKnown, oldestWaiterMs, openChan, queue
 import { openState } from "./draft.js";
 import { ownChan } from "./owner.js";
 import { fillBuffer, releaseWaiters } from "./select.js";
-import { arm } from "./timer.js";
+import { arm, wholeMs } from "./timer.js";
 import type { CloseSpec, MakeSpec } from "./command.js";
 import type { Refusal } from "./outcome.js";
 import type { ChanId, StateId } from "./types.js";
@@ -26,12 +26,33 @@ export function makeChan(txn: Txn, make: MakeSpec): Handled {
   return refusal ?? accept(answer);
 }
 
-export function closeChan(txn: Txn, close: CloseSpec): Handled {
+export function closeChan(txn: Txn, close: CloseSpec & { readonly keepMs?: number }): Handled {
   const isNew = !isKnown(openChan(txn, close.chan));
   const refusal = applyClose(txn, close);
+  if (refusal === undefined && close.keepMs !== undefined) keepFor(txn, openChan(txn, close.chan), close.keepMs);
   // Nobody waits there any more when the answer is given.
   const closed = () => ({ ...chanRecord(openChan(txn, close.chan)), sendq: { count: 0 }, recvq: { count: 0 } });
   return refusal ?? accept(() => ({ kind: "chan", chan: closed(), created: isNew }));
+}
+
+function keepFor(txn: Txn, chan: ChanDraft, keepMs: number): void {
+  const deadlineKey = arm(txn, wholeMs(txn.nowMs + keepMs), { kind: "closed", chan: chan.id });
+  chan.closed = { ...chan.closed, deadlineKey };
+  chan.changed = true;
+}
+
+/** A channel that is still waking its waiters is looked at again after this time. */
+const wakingMs = 1000;
+
+/** The time of a close is over. A channel that has owners stays as long as they do, because they may still read it. */
+export function expireClosed(txn: Txn, id: ChanId): void {
+  const chan = openChan(txn, id);
+  if (chan.closed === undefined) return;
+  if (hasWaiters(chan)) return keepFor(txn, chan, wakingMs);
+  const { value, atMs } = chan.closed;
+  chan.closed = present({ value, atMs });
+  chan.changed = true;
+  if (chan.owners.length === 0) clearChan(txn, chan);
 }
 
 export function dropChan(txn: Txn, id: ChanId): Handled {

@@ -182,7 +182,7 @@ export type Command =
   /** With `callback` it also corrects it; `null` removes it. From cluster version 2 on. */
   | (Mutation & { readonly kind: "resume"; readonly id: StateId; readonly callback?: Callback | null })
   | (Mutation & MakeSpec & { readonly kind: "make" })
-  | (Mutation & { readonly kind: "close"; readonly chan: ChanId; readonly value?: Raw })
+  | (Mutation & { readonly kind: "close"; readonly chan: ChanId; readonly value?: Raw; readonly keepMs?: number })
   | (Mutation & { readonly kind: "drop"; readonly chan: ChanId })
   /** A plain request: one select without a state. A Request-Id counts per `route`. Without `wait` it does not park. It has no take. */
   | (Mutation & {

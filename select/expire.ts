@@ -4,8 +4,9 @@
  * A deadline without a record was disarmed before the command came.
  */
 
+import { isAbandonedHolder } from "./abandoned.js";
 import { removeValues } from "./chan.js";
-import { continueWaking } from "./channels.js";
+import { continueWaking, expireClosed } from "./channels.js";
 import { owes } from "./debt.js";
 import { openState, touch, wake } from "./draft.js";
 import { expireLease } from "./holder.js";
@@ -85,6 +86,8 @@ function expire(txn: Txn, deadline: Deadline): void {
       return removeEntries(txn, deadline);
     case "wake":
       return continueWaking(txn, deadline.chan);
+    case "closed":
+      return expireClosed(txn, deadline.chan);
     case "pool":
       return void txn.limits.woken.push(deadline.pool);
     case "spend":
@@ -106,7 +109,8 @@ function endDelay(txn: Txn, id: StateId): void {
 
 function endRetention(txn: Txn, id: StateId): void {
   const draft = openState(txn, id);
-  if (!draft || draft.now.selects.length > 0 || draft.now.lock) return;
+  if (!draft || draft.now.lock) return;
+  if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;
   if (!owes(txn, draft)) return removeState(txn, draft);
   // Its removal was armed in an earlier cluster version.
   draft.now.retainKey = undefined;

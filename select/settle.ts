@@ -5,6 +5,7 @@
  * Then machine.ts composes the answer. To seal writes the records and collects the effects.
  */
 
+import { isAbandonedHolder } from "./abandoned.js";
 import { dataOf } from "./data.js";
 import { owes } from "./debt.js";
 import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
@@ -107,7 +108,8 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.version = before ? before.version + 1 : firstVersionWith(now.places);
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
-  if (isEnded(now.status) && now.limit === undefined && !owes(txn, draft)) {
+  const isOver = isEnded(now.status) || (isAbandonedHolder(now) && txn.has("expiredHolders"));
+  if (isOver && now.limit === undefined && !owes(txn, draft)) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);

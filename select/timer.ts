@@ -24,6 +24,8 @@ export type Deadline =
   | { readonly kind: "request"; readonly key: string }
   /** Time to look whether an owner of the channel is still there. From cluster version 2 on. */
   | { readonly kind: "owned"; readonly chan: ChanId; readonly afterMs: number }
+  /** The channel was closed for a time, which is over. From cluster version 4 on. */
+  | { readonly kind: "closed"; readonly chan: ChanId }
   /** Due at once: values of a deleted channel that are left. From cluster version 2 on. */
   | { readonly kind: "values"; readonly chan: ChanId; readonly first: number; readonly count: number }
   /** Due at once: entries that a journal no longer has. From cluster version 2 on. */

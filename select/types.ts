@@ -305,8 +305,13 @@ export interface Chan {
   readonly count: number;
   readonly sendq: WaitQueue;
   readonly recvq: WaitQueue;
-  /** `atMs`, and the state `by` that closed it: from cluster version 2 on. */
-  readonly closed?: { readonly value?: Raw; readonly atMs?: number; readonly by?: StateId };
+  /** `atMs`, and the state `by` that closed it: from cluster version 2 on. `deadlineKey` deletes it: from version 4 on. */
+  readonly closed?: {
+    readonly value?: Raw;
+    readonly atMs?: number;
+    readonly by?: StateId;
+    readonly deadlineKey?: string;
+  };
   /** Of a channel with a buffer: its last sender and receiver. From cluster version 2 on. */
   readonly last?: { readonly [Side in "send" | "recv"]?: { readonly state: StateId; readonly atMs: number } };
   /** The channel goes with the last of them. Absent: it stays until it is deleted. From cluster version 2 on. */

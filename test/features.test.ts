@@ -37,6 +37,7 @@ describe("the API", () => {
     timely: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", Selects: [{ ID: "s", Choice: "timely" }] }] }],
     endedRests: ["ops", "PUT /state/a", { Rest: [{ Limit: "b", For: null }] }],
     lateSpends: ["ops", "PUT /state/a", { SpendAfter: "1s" }],
+    timedCloses: ["ops", "POST /channel/a/close", { KeepFor: "1d" }],
   } satisfies Record<RefusedFeature, [token: string, request: string, body: object]>;
 
   test.each(Object.keys(requests) as RefusedFeature[])("refuses %s until the cluster has it", async (feature) => {

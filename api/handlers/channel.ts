@@ -21,6 +21,8 @@ import type { Exchange, Reply } from "../exchange.js";
 import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf, wholeOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { closeValue, parseBuffer } from "../wire/parts.js";
+import { afterMs } from "../wire/times.js";
+import { checkFeature } from "../features.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
 import { channelOut } from "../wire/answers.js";
 
@@ -33,8 +35,10 @@ export async function makeChan(exchange: Exchange): Promise<Reply> {
 export async function closeChan(exchange: Exchange): Promise<Reply> {
   const chan = chanOf(exchange);
   const given = mutation(preconditionsOf(exchange.req));
-  const { Value } = await bodyOf(exchange, "CloseBody");
-  return changed(exchange, { kind: "close", ...given, chan, ...closeValue(Value) });
+  const { Value, KeepFor } = await bodyOf(exchange, "CloseBody");
+  const keep = KeepFor == null ? undefined : { keepMs: afterMs(KeepFor, "KeepFor") };
+  if (keep) await checkFeature(exchange.api.node, "timedCloses");
+  return changed(exchange, { kind: "close", ...given, chan, ...closeValue(Value), ...keep });
 }
 
 /** 201 is for a channel that PUT has made. Closing an unknown channel also creates it, but answers 200. */

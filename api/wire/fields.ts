@@ -91,6 +91,7 @@ const lenient: ReadonlySet<string> = new Set([
   ...["If", "Force", "Amend", "Nest", "Reopen", "Replace", "IfOpen", "Send", "IfEnded", "Inherit"],
   ...["AtEnd", "ResumeOn", "Limit", "Free", "Spend", "SpendAfter", "Rest", "Needs", "As", "Evict", "Revocable"],
   "OfRun",
+  "KeepFor",
 ]);
 
 const built = new Map<BodyName, Fields>();

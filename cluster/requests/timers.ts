@@ -41,6 +41,7 @@ const isUrgent = {
   retain: false,
   request: false,
   owned: false,
+  closed: false,
   values: false,
   journal: false,
 } as const satisfies Record<Deadline["kind"], boolean>;

@@ -225,6 +225,12 @@ export const features = {
     refusal: "A commit can have SpendAfter",
     without: "A rate counts the task of a Python or HTTP worker when the node delivers it, not when it begins.",
   },
+  expiredHolders: {
+    since: 4,
+    before: "off",
+    without: "The state of a client's take stays paused after its lease has ended, until you delete it.",
+  },
+  timedCloses: { since: 4, before: "refuse", fields: ["KeepFor"], refusal: "A close can have KeepFor" },
   listedLimits: { since: 4, before: "off", without: "`slct limit ls` does not list the limits of takes." },
 } as const satisfies Record<string, FeatureRow>;
 

@@ -9,7 +9,7 @@ from ._cases import Case, Received, Selected, read_result, write_case
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
-from ._request import Call, Duration, Namespace, Request, given, once, seconds
+from ._request import Call, Duration, Namespace, Request, given, milliseconds, once, seconds
 from ._takes import select_as_holder
 
 
@@ -58,9 +58,16 @@ def get_channel(namespace: Namespace, chan: str) -> Call[ChannelInfo]:
     return read(ChannelInfo, answer.body, namespace)
 
 
-def close_channel(namespace: Namespace, chan: str, value: object = None) -> Call[None]:
-    """Closes a channel. Receivers get the values in its buffer, and then `value`. Raises `closed` the second time."""
-    yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=encode(value, "value")))
+def close_channel(
+    namespace: Namespace, chan: str, value: object = None, *, keep_for: Duration | None = None
+) -> Call[None]:
+    """Closes a channel. Receivers get the values in its buffer, and then `value`. Raises `closed` the second time.
+
+    The cluster deletes the channel after `keep_for`, unless it has an owner. By default it stays.
+    """
+    keep_ms = milliseconds(keep_for)
+    keep = given(KeepFor=None if keep_ms is None else f"{keep_ms}ms")
+    yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=encode(value, "value")) | keep)
 
 
 def delete_channel(namespace: Namespace, chan: str) -> Call[None]:

@@ -4,7 +4,7 @@
 import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
 import { readSelected, recv, send, type Case, type CaseOptions, type Cases, type Selected } from "../values/cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
-import { unambiguous, type Duration } from "../values/duration.js";
+import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
 import { isSlctError, SlctError, unless } from "../values/errors.js";
 import { inLegs, pages } from "./request.js";
@@ -23,6 +23,12 @@ export interface SelectOptions extends WaitOptions {
   readonly choice?: "random" | "order";
 }
 
+/** Options of a close. */
+export interface CloseOptions extends MutationOptions {
+  /** The cluster deletes the channel after this time, unless it has an owner. It needs cluster version 4. Default: never. */
+  readonly keepFor?: Duration;
+}
+
 /** Options of a list of channels, which is in the order of their names. */
 export interface ListChannelsOptions extends ReadOptions {
   /** Only channels whose name begins with this. */
@@ -37,6 +43,10 @@ export interface ListChannelsOptions extends ReadOptions {
 export type AnyChannel = ChannelLike<never, unknown>;
 
 export type ChannelCalls = ReturnType<typeof plainCalls> & ReturnType<typeof channelRecords>;
+
+function keepOf({ keepFor }: CloseOptions): { readonly KeepFor?: string } {
+  return isLimit(keepFor) ? { KeepFor: `${durationMs(keepFor)}ms` } : {};
+}
 
 export function channelCalls(requester: Requester): ChannelCalls {
   return { ...plainCalls(requester), ...channelRecords(requester) };
@@ -138,9 +148,11 @@ function channelRecords(requester: Requester) {
     },
 
     /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
-    async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: MutationOptions = {}) {
+    async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: CloseOptions = {}) {
       const body = value === undefined ? {} : { Value: toJson(value, "the value of a close") };
-      return requester.call<ChannelOut>("POST", `${channelPath(chan)}/close`, options, { body });
+      return requester.call<ChannelOut>("POST", `${channelPath(chan)}/close`, options, {
+        body: { ...body, ...keepOf(options) },
+      });
     },
 
     /** Deletes a channel. @throws SlctError `busy` while it has values or waiters; `not_found` */

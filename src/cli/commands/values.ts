@@ -79,11 +79,16 @@ export function addValues(program: Command): void {
   program
     .command("close <chan> [value]")
     .description("close a channel. Current and later receivers get the value")
+    .option("--keep-for <time>", "delete the channel after this time, such as 30d (default: it stays)", time)
     .option("--text", "the value is text, not JSON")
     .option("--request-id <id>", idHelp, key)
     .action(
       act(async (shell, chan, value, options) => {
-        const body = value === undefined ? {} : { Value: valueOf(value, options.text) };
+        const { text, keepFor } = options;
+        const body = {
+          ...(value !== undefined && { Value: valueOf(value, text) }),
+          ...(keepFor && { KeepFor: keepFor }),
+        };
         const path = `${channelPath(chan)}/close`;
         await withId(options, (requestId, onUnknown) => shell.call("POST", path, { body, requestId, onUnknown }));
       }),

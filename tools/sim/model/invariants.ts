@@ -4,6 +4,7 @@
  */
 import { has } from "../../../protocol/frozen/features.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
+import { isAbandonedHolder } from "../../../select/abandoned.js";
 import { dataInStateMax } from "../../../select/data.js";
 import { historyKeys } from "../../../select/history.js";
 import { dueOf, keys } from "../../../select/keys.js";
@@ -182,6 +183,10 @@ function checkDeadline(records: Records, key: string, deadline: Deadline, report
     if (records.pools.get(keys.pool(deadline.pool))?.deadlineKey !== key) report(`a deadline of no pool`);
     return;
   }
+  if (deadline.kind === "closed") {
+    if (records.chans.get(deadline.chan)?.closed?.deadlineKey !== key) report(`${deadline.chan}: deleted without need`);
+    return;
+  }
   if (deadline.kind === "owned") {
     if (records.chans.get(deadline.chan)?.ownedKey !== key) report(`${deadline.chan}: looked at without need`);
     return;
@@ -250,10 +255,11 @@ function checkState(records: Records, state: State, report: Report): void {
     if (!records.deadlines.has(one[0])) report(`${state.id}: a deadline is not armed`);
     if (one[1] !== undefined && dueOf(one[0]) !== one[1]) report(`${state.id}: armed for another time`);
   }
-  const isRemovable = (state.status === "done" || state.status === "failed") && !state.limit;
+  const isAbandoned = isAbandonedHolder(state) && has(versionOf(records.meta), "expiredHolders");
+  const isRemovable = (state.status === "done" || state.status === "failed" || isAbandoned) && !state.limit;
   // A state that owes has a removal only if an earlier cluster version has armed it.
   const isKept = has(versionOf(records.meta), "debts") && state.labels?.includes(owedLabel) === true;
-  if (state.retainKey === undefined ? isRemovable && !isKept : !isRemovable)
+  if (state.retainKey === undefined ? isRemovable && !isKept && !isAbandoned : !isRemovable)
     report(`${state.id}: ${state.status}, retention wrong`);
 }
 

@@ -162,6 +162,7 @@ export function expire(world: World, due: ModelDeadline): void {
       return;
     case "wake":
     case "owned":
+    case "closed":
     case "values":
     case "journal":
       throw new Error(`the model has no deadline ${due.kind}`);
