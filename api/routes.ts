@@ -30,6 +30,7 @@ import {
 } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { openSession, postToSession } from "./handlers/sessions.js";
+import { forStart } from "./handlers/start-only.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { readStream } from "./handlers/streams.js";
 import { getValue, getValueStore, putValue, sweepValues } from "./handlers/values.js";
@@ -92,7 +93,11 @@ export const routes: readonly Route[] = [
     right: "names",
     methods: { POST: overStates(changeByFilter(action)) },
   })),
-  { path: "/run/:id", right: "names", methods: { GET: overStates(getRun), PUT: overStates(putRun) } },
+  {
+    path: "/run/:id",
+    right: "names",
+    methods: { GET: overStates(getRun), PUT: (exchange) => withService(forStart(exchange), ofStates, putRun) },
+  },
   { path: "/run/:id/timeline", right: "names", methods: { GET: overStates(getTimeline) } },
   { path: "/run/:id/stream/:name", right: "names", methods: { GET: overStates(readStream) } },
   { path: "/run/:id/tell", right: "names", methods: { POST: overStates(tellRun) } },

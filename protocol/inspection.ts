@@ -229,6 +229,8 @@ export interface TokenOut {
   /** Prefixes. The empty one stands for all names. */
   readonly Read: readonly string[];
   readonly Write: readonly string[];
+  /** Prefixes of the right `start`, if the token has it. */
+  readonly Start?: readonly string[];
   readonly Metrics: boolean;
   readonly Admin: boolean;
 }

@@ -20,11 +20,14 @@ export interface Caller {
   readonly name: string;
   readonly rights: Rights;
   readonly node: Node;
+  /** It may write the runs that the token may start (handlers/start-only.ts). */
+  readonly startingNode: Node;
 }
 
 interface Used {
   readonly reading: Node;
   readonly changing: Node;
+  readonly starting: Node;
 }
 
 export class Access {
@@ -51,8 +54,8 @@ export class Access {
     const { name, rights } = token;
     if (right !== "pulse") this.#tokens.budgetOf(token).request(token);
     if (right === "admin" || right === "metrics") checkRight(token, right);
-    const { reading, changing } = this.#use(token);
-    return { name, rights, node: changes ? changing : reading };
+    const { reading, changing, starting } = this.#use(token);
+    return { name, rights, node: changes ? changing : reading, startingNode: starting };
   }
 
   /**
@@ -81,7 +84,8 @@ export class Access {
     let used = this.#used.get(token);
     if (used === undefined) {
       const nodeFor = (changes: boolean) => new GuardedNode(this.#node, this.#tokens, token.hash, changes);
-      used = { reading: nodeFor(false), changing: nodeFor(true) };
+      const starting = new GuardedNode(this.#node, this.#tokens, token.hash, true, true);
+      used = { reading: nodeFor(false), changing: nodeFor(true), starting };
       this.#used.set(token, used);
     }
     return used;

@@ -54,7 +54,7 @@ export class Budget {
   /** Stops at the limit. */
   async #countStates(token: Token, node: Pick<Node, "states">, most: number): Promise<void> {
     const beganMs = performance.now();
-    const prefixes = [...new Set(token.rights.write)];
+    const prefixes = [...new Set([...token.rights.write, ...(token.rights.start ?? [])])];
     let count = 0;
     for (const prefix of prefixes) {
       if (prefixes.some((wider) => wider !== prefix && prefix.startsWith(wider))) continue;

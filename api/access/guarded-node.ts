@@ -12,7 +12,7 @@ import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";
 import { beyond } from "./budget.js";
 import { readAs } from "./definitions.js";
-import { checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";
+import { asStarter, checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";
 import type { TokenList } from "./token-list.js";
 import type { Token } from "./tokens.js";
 import { visibleOutcome, withVisibleOwners } from "./visible.js";
@@ -29,15 +29,21 @@ export class GuardedNode implements Node {
   readonly #tokens: TokenList;
   readonly #hash: string;
   readonly #changes: boolean;
+  readonly #starts: boolean;
   /** Later commands wait for it, so that those of a batch keep their order. */
   #lastAdmission: Promise<unknown> | undefined;
 
-  /** @param hash of the token. @param changes for requests that change what they read */
-  constructor(node: Node, tokens: TokenList, hash: string, changes: boolean) {
+  /**
+   * @param hash of the token
+   * @param changes for requests that change what they read
+   * @param starts the token may also write the runs that it may start
+   */
+  constructor(node: Node, tokens: TokenList, hash: string, changes: boolean, starts = false) {
     this.#node = node;
     this.#tokens = tokens;
     this.#hash = hash;
     this.#changes = changes;
+    this.#starts = starts;
   }
 
   get id(): string {
@@ -189,7 +195,8 @@ export class GuardedNode implements Node {
 
   /** @throws HttpRefusal 401 */
   get #token(): Token {
-    return this.#tokens.withHash(this.#hash);
+    const token = this.#tokens.withHash(this.#hash);
+    return this.#starts ? asStarter(token) : token;
   }
 
   async #read<T>(names: readonly string[], read: () => Promise<T>): Promise<T> {

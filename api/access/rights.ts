@@ -36,7 +36,8 @@ export function checkRight({ name, rights }: Token, right: "admin" | "metrics"):
 }
 
 /**
- * For a large value, which has a namespace and no name: a right to any name in that namespace is enough.
+ * For a large value, which has a namespace and no name: a right to any name in that namespace is enough. A start may
+ * upload its input.
  * @param namespace without its colon. Empty: a right to any name at all is enough
  * @throws SlctError `forbidden`
  */
@@ -46,7 +47,7 @@ export function checkWithin(
   namespace: string,
 ): void {
   const space = namespace === "" ? "" : `${namespace}:`;
-  const prefixes = right === "read" ? visibleTo({ rights }) : rights.write;
+  const prefixes = right === "read" ? visibleTo({ rights }) : [...rights.write, ...(rights.start ?? [])];
   if (rights.admin || prefixes.some((prefix) => prefix.startsWith(space) || space.startsWith(prefix))) return;
   const where = namespace === "" ? "" : ` in the namespace ${namespace}`;
   throw new SlctError(
@@ -54,6 +55,20 @@ export function checkWithin(
     `The token ${name} may not ${right} large values: it has no right ${right}${where}.`,
   );
 }
+
+/** The token as one that may write the runs that it may start. Only handlers/start-only.ts may act with it. */
+export function asStarter(token: Token): Token {
+  let starter = starters.get(token);
+  if (starter === undefined) {
+    const { rights } = token;
+    starter = { ...token, rights: { ...rights, write: [...rights.write, ...(rights.start ?? [])] } };
+    starters.set(token, starter);
+  }
+  return starter;
+}
+
+/** A token stays the same object until its rights change, and its users rely on that. */
+const starters = new WeakMap<Token, Token>();
 
 /** Prefixes of the names that an answer may show to the token. */
 export function visibleTo({ rights }: Pick<Token, "rights">): readonly string[] {

@@ -4,6 +4,7 @@
  * ```
  * # name  rights                            sha256
  * shop    write order/ paid- read catalog/  9f86d081884c7d65…
+ * web     start order/                      2c26b46b68ffc68f…
  * grafana metrics                           60303ae22b998861…
  * ```
  */
@@ -15,6 +16,8 @@ export interface Rights {
   readonly read: readonly string[];
   /** They can be read, too. */
   readonly write: readonly string[];
+  /** Runs with these IDs can be started, and neither read nor changed. Absent if there are none. */
+  readonly start?: readonly string[];
   readonly metrics: boolean;
   /** Everything: the names above, the cluster, its members and backups. */
   readonly admin: boolean;
@@ -91,39 +94,53 @@ function hasLineEnd(words: readonly string[]): boolean {
     const joined = lineEndPattern.exec(word)?.[1];
     if (joined === undefined) return false;
     const [name = "", right = ""] = joined === "" ? words.slice(at + 1) : [joined, words[at + 1]];
-    const isRight = misspelt(right) !== undefined || limits.some((limit) => right.startsWith(`${limit}=`));
+    const isRight =
+      right === "start" || misspelt(right) !== undefined || limits.some((limit) => right.startsWith(`${limit}=`));
     return memberIdPattern.test(name) && isRight;
   });
 }
 
 export const limits = ["rate", "waits", "states"] as const;
 
-/** @throws Error */
+/**
+ * `start` is a right only before `read` and `write`. Behind them it is a prefix, as in the files of 0.4.0.
+ * @throws Error
+ */
 export function parseRights(words: readonly string[], onSlip: OnSlip = () => undefined): Rights {
   const names = { read: [] as string[], write: [] as string[] };
+  const start: string[] = [];
   const flags = { metrics: false, admin: false };
   const numbers: { [Limit in (typeof limits)[number]]?: number } = {};
   let list: string[] | undefined;
   let isRemark = false;
-  for (const word of words) {
+  for (const [at, word] of words.entries()) {
     const [, limit, count] = /^(\w+)=(\d{1,9})$/.exec(word) ?? [];
     const numbered = limits.find((one) => one === limit);
     // A limit only takes rights away, so it also counts in a remark.
     if (numbered !== undefined && Number(count) > 0) numbers[numbered] = Number(count);
     else if (isRemark) continue;
     else if (word === "read" || word === "write") list = names[word];
+    else if (word === "start" && list === undefined) list = start;
     else if (word === "metrics" || word === "admin") flags[word] = true;
     else if (list === undefined)
-      throw new Error(`"${word}" is no right: read, write, metrics, admin, rate=, waits=, states=`);
+      throw new Error(`"${word}" is no right: start, read, write, metrics, admin, rate=, waits=, states=`);
     else {
       const slip = slipIn(word);
       if (slip !== undefined) onSlip(`"${word}" ${slip}${adviceFor(word)}`);
+      if (isLateStart(words, at, list)) onSlip(lateStartSlip);
       isRemark = remarkPattern.test(word);
       if (misspelt(word) === "read") list = names.read;
       if (!isRemark) list.push(word === "*" ? "" : readPrefix(word));
     }
   }
-  return { ...names, ...flags, ...numbers };
+  return { ...names, ...(start.length > 0 && { start }), ...flags, ...numbers };
+}
+
+const lateStartSlip = `"start" is a right only before read and write. If it is a prefix, write %73tart`;
+
+/** In `write a/ start b/`, the writer hardly means to allow all changes of `b/`. */
+function isLateStart(words: readonly string[], at: number, earlier: readonly string[]): boolean {
+  return words[at] === "start" && earlier.length > 0 && /[/:*]$/.test(words[at + 1] ?? "");
 }
 
 /** Nothing for a token, which would no longer be hidden in its encoded form. */
@@ -165,17 +182,22 @@ function readPrefix(word: string): string {
   }
 }
 
-export function writeRights({ read, write, metrics, admin, ...counts }: Rights): string {
+export function writeRights({ start = [], read, write, metrics, admin, ...counts }: Rights): string {
   const list = (right: string, prefixes: readonly string[]) =>
-    prefixes.length === 0 ? [] : [right, ...prefixes.map(writePrefix)];
+    prefixes.length === 0 ? [] : [right, ...prefixes.map(writePrefix).map(withoutLateStart)];
   const numbers = limits.flatMap((name) => (counts[name] === undefined ? [] : [`${name}=${counts[name]}`]));
   return [
     ...(admin ? ["admin"] : []),
     ...(metrics ? ["metrics"] : []),
     ...numbers,
+    ...list("start", start),
     ...list("read", read),
     ...list("write", write),
   ].join(" ");
+}
+
+function withoutLateStart(word: string, at: number, words: readonly string[]): string {
+  return isLateStart(words, at, words.slice(0, at)) ? "%73tart" : word;
 }
 
 /** What would be read as something else is percent-encoded, as in a path. */
@@ -197,8 +219,10 @@ export function hashOf(token: string): string {
 /** Equal for two lists if they give the same rights to the same tokens, in any order. */
 export function fingerprintOf(tokens: readonly Token[]): string {
   const lines = tokens.map(({ name, rights, hash }) => {
-    const sorted = { ...rights, read: rights.read.toSorted(), write: rights.write.toSorted() };
-    return `${name} ${writeRights(sorted)} ${hash}`;
+    const { start = [], read, write } = rights;
+    const sorted = { ...rights, start: start.toSorted(), read: read.toSorted(), write: write.toSorted() };
+    // Nodes of 0.4.0 must get the same fingerprint, and they do not encode this prefix.
+    return `${name} ${writeRights(sorted).replaceAll(" %73tart ", " start ")} ${hash}`;
   });
   return hashOf([...new Set(lines)].sort().join("\n")).slice(0, 16);
 }

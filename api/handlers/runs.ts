@@ -37,6 +37,7 @@ import {
   versionOf,
 } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
+import { checkPlainStart, mayReadRun } from "./start-only.js";
 
 export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply | undefined>;
 
@@ -83,11 +84,13 @@ function changeOf(exchange: Exchange): { readonly id: string; readonly requestId
 
 export const putRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
-  const { isCreated, run } = await startRun(service, id, {
-    ...startOf(await bodyOf(exchange, "StartBody")),
-    requestId,
+  const start = startOf(await bodyOf(exchange, "StartBody"));
+  checkPlainStart(exchange, start);
+  const { isCreated, run } = await startRun(service, id, { ...start, requestId });
+  return answer(exchange, mayReadRun(exchange) ? run : { ID: id }, {
+    status: isCreated ? 201 : 200,
+    isChanged: isCreated,
   });
-  return answer(exchange, run, { status: isCreated ? 201 : 200, isChanged: isCreated });
 };
 
 export const tellRun: RunHandler = async (exchange, service) => {

@@ -1390,6 +1390,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Name: { description: "Null: the node needs no tokens.", anyOf: [{ type: "string" }, { type: "null" }] },
       Read: { description: "Prefixes. The empty one stands for all names.", type: "array", items: { type: "string" } },
       Write: { type: "array", items: { type: "string" } },
+      Start: {
+        description: "Prefixes of the right `start`, if the token has it.",
+        type: "array",
+        items: { type: "string" },
+      },
       Metrics: { type: "boolean" },
       Admin: { type: "boolean" },
     },

@@ -58,7 +58,8 @@ function ofTask(summary: string, name: BodyName, answer: "Heartbeat" | "TaskEnd"
 /** By method and path. */
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "PUT /run/{id}": {
-    summary: "Start a run. The status is 200 if it exists with the same input.",
+    summary:
+      "Start a run. The status is 200 if it exists with the same input. A token that may not read it gets only its ID.",
     parameters: runMutation,
     body: "StartBody",
     answers: { 200: "Run", 201: "Run" },

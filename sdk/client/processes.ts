@@ -29,6 +29,7 @@ import type { MutationOptions, ReadOptions } from "./request.js";
 import { repairCalls } from "./repairs.js";
 import { retryCalls } from "./retries.js";
 import { restart } from "../../runs/restart.js";
+import { runCreator } from "./start-only.js";
 import { streamCalls } from "./streams.js";
 import {
   newData,
@@ -113,6 +114,7 @@ export function processCalls(access: Access) {
 
 function starts(access: Access) {
   const { calls: states, codecs, newSeed, interceptors } = access;
+  const createRun = runCreator(access.requester);
 
   /** Processes that were started without a request, or ran on older workers, have none. */
   async function checkRequest(id: string, request: string): Promise<void> {
@@ -141,14 +143,16 @@ function starts(access: Access) {
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
       const spawn = newSpawn(process, id, data, Object.assign({}, options, { headers }));
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
-      const created = await sending(`the input of ${id}`, data.input, async () => {
+      const { created, isCompared } = await sending(`the input of ${id}`, data.input, async () => {
         const coding = codingOf(access, limits);
         const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
         const service = serviceOf(access, limits);
         const body = Object.assign({}, state, { Spawn: others });
-        return ifEnded === "restart" ? restart(service, id, body, access.warn) : create(service, id, body);
+        return createRun({ ref: process, spawn, written: state?.Data, options }, () =>
+          ifEnded === "restart" ? restart(service, id, body, access.warn) : create(service, id, body),
+        );
       });
-      if (!created && request !== undefined) await checkRequest(id, request);
+      if (!created && request !== undefined && !isCompared) await checkRequest(id, request);
       return { id, created };
     });
   }

@@ -74,14 +74,24 @@ export function ingress(options: IngressOptions): Handler {
       const body = await bodyOf(request);
       // A worker may know a schema that this program does not have.
       const ref: MessageRef = called.ref.accepts ? { ...called.ref, isChecked: true } : external(called.ref);
-      await client.start(ref, (await inputOf(body, called.ref)) as never, {
+      const how = {
         id: called.key,
         // Not the input: a schema may give another one for the same body, for example with the time.
         request: body,
         ...(startAt !== undefined && { startAt }),
         ...(options.callback !== undefined && { callback: options.callback }),
+      };
+      await client.start(ref, (await inputOf(body, called.ref)) as never, how).catch((error: unknown) => {
+        if (!ref.isChecked || !isSlctError(error, "forbidden")) throw error;
+        // A token that may only start cannot vouch for an input, so the worker applies the schema.
+        return client.start(external(called.ref), withBytesRevived(body), how);
       });
-      return await answer(client, called, startAt === undefined ? waitMs : 0, request.signal);
+      return await answer(client, called, startAt === undefined ? waitMs : 0, request.signal).catch(
+        (error: unknown) => {
+          if (!isSlctError(error, "forbidden")) throw error;
+          return accepted(called, undefined);
+        },
+      );
     } catch (error) {
       return problem(error);
     }
@@ -145,15 +155,19 @@ async function bodyOf(request: Request): Promise<Json> {
 }
 
 /** The result, or 202 with the path where it will be. */
-async function answer(client: Client, { id, location }: Called, wait: number, signal: AbortSignal): Promise<Response> {
+async function answer(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
-    const text = JSON.stringify((await client.result(id, { wait, signal })) ?? null, bytesReplacer);
+    const text = JSON.stringify((await client.result(called.id, { wait, signal })) ?? null, bytesReplacer);
     return new Response(text, { headers: { "content-type": "application/json" } });
   } catch (error) {
     if (!isSlctError(error, "not_ready")) throw error;
-    const { Status } = error.details;
-    return Response.json({ ID: id, Status, Location: location }, { status: 202, headers: { location } });
+    return accepted(called, error.details["Status"]);
   }
+}
+
+/** @param Status undefined if the token may not read the run */
+function accepted({ id, location }: Called, Status: unknown): Response {
+  return Response.json({ ID: id, Status, Location: location }, { status: 202, headers: { location } });
 }
 
 class Refusal extends Error {

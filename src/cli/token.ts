@@ -9,8 +9,8 @@ import { UsageError } from "./errors.js";
 export function newToken(name: string, given: Partial<Rights>): { readonly Token: string; readonly Line: string } {
   const rights = { read: [], write: [], metrics: false, admin: false, ...given };
   if (!memberIdPattern.test(name)) throw new UsageError(`a token has a name of letters, digits and -_., not "${name}"`);
-  if (!rights.metrics && !rights.admin && rights.read.length + rights.write.length === 0)
-    throw new UsageError("a token needs a right", "Add --read, --write, --metrics or --admin.");
+  if (!rights.metrics && !rights.admin && [...rights.read, ...rights.write, ...(rights.start ?? [])].length === 0)
+    throw new UsageError("a token needs a right", "Add --start, --read, --write, --metrics or --admin.");
   const Token = `slct_${randomBytes(32).toString("base64url")}`;
   const Line = `${name} ${writeRights(rights)} ${hashOf(Token)}`;
   parseTokens(Line);

@@ -39,7 +39,7 @@ const readsMax = 8;
 const witnessesMax = 1000;
 
 /** The answer 503 of a node that has no store, or whose store refuses one value, stays the same. So it is not retried. */
-export function isRefusedByStore(error: unknown): error is SlctError {
+export function isRefusedByStore(error: unknown): boolean {
   const lasting: readonly unknown[] = ["not_configured", "denied", "refused", "bad_url"];
   return isSlctError(error, "no_store") && lasting.includes(error.details["reason"]);
 }

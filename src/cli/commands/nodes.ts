@@ -78,6 +78,11 @@ export function addTokens(program: Command): void {
     .command("new <name>")
     .description("print a new token, and its line for the file of --tokens-file. The command stores nothing")
     .option(
+      "--start <prefixes>",
+      "start runs whose IDs begin with these prefixes, and neither read nor change them",
+      prefixes,
+    )
+    .option(
       "--read <prefixes>",
       "read states and channels whose names begin with these prefixes; '*' for all",
       prefixes,
