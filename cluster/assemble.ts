@@ -13,8 +13,9 @@ import type { HandOut } from "../select/outcome.js";
 import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
+import type { Place } from "./backup/claim.js";
 import { ContinuousBackup } from "./backup/continuous.js";
-import { reachMsOf, type BackupTarget } from "./backup/uploader.js";
+import type { BackupTarget } from "./backup/uploader.js";
 import { Callbacks } from "./callbacks/callbacks.js";
 import { raftLimits, type NodeConfig, type RaftLimits } from "./config.js";
 import type { EventsFile } from "./disk/events-file.js";
@@ -29,12 +30,14 @@ import type { Peers } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
 import { firstConfiguration, readConfiguration } from "./members/configuration.js";
 import { Members } from "./members/members.js";
+import { storedSettings, withStoredKeep } from "./members/protection.js";
 import { createMetrics, gaugesOf, type Measured, type Metrics } from "./metrics.js";
 import type { PeersOptions } from "./peers/mesh.js";
 import type { Leadership } from "./requests/proposals.js";
 import { Requests } from "./requests/requests.js";
 import { snapshotHeader, Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
 import type { LogStore, Store } from "./storage.js";
+import { BackupUpload } from "./values/backup-upload.js";
 import { Sweeper } from "./values/sweeper.js";
 import type { Restore } from "../select/restore.js";
 import type { ValuesTarget } from "./values/value-store.js";
@@ -74,6 +77,8 @@ export interface Opened {
   readonly refusals?: Refusals;
   /** Stores `Identity.seed`; absent: nothing is on a disk. */
   readonly keepSeed?: (seed: string) => void;
+  /** Where the data directory is; absent: nothing is on a disk. */
+  readonly place?: Place;
   readonly log: LogStore;
   readonly store: Store & { readonly congested: boolean };
   readonly machine: Machine;
@@ -162,7 +167,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     ended: metrics.callbacks,
   });
   const rooms = { raft, health, requests, snapshots, members, callbacks, metrics };
-  const given = { config, hooks, opened };
+  const given = { config, hooks: withStoredTimes(hooks, config, store), opened };
   return { ...rooms, backup: createBackup(host, given, rooms), sweeper: createSweeper(host, given, rooms) };
 }
 
@@ -170,6 +175,16 @@ interface Given {
   readonly config: NodeConfig;
   readonly hooks: NodeHooks;
   readonly opened: Opened;
+}
+
+function withStoredTimes(hooks: NodeHooks, config: NodeConfig, store: Store): NodeHooks {
+  const { backup, largeValues } = hooks;
+  const known = { given: config.protection, store };
+  return {
+    ...hooks,
+    backup: backup && withStoredKeep(backup, "backupKeepMs", known),
+    largeValues: largeValues && withStoredKeep(largeValues, "valuesKeepMs", known),
+  };
 }
 
 function createHealth(host: Host, given: Given, { raft, metrics }: Pick<Rooms, "raft" | "metrics">): Health {
@@ -202,14 +217,25 @@ function createBackup(
   const [{ backup: target, logger }, { identity, log, store }, { id: self, clusterId }] = [hooks, opened, config];
   if (target === undefined) return undefined;
   const first = firstConfiguration(identity.members);
+  const { time } = host.environment;
+  const stampMs = () => host.stampMs();
+  const stores = hooks.largeValues?.stores;
+  const owner = () => ({ clusterId, mark: seedOf(store) });
   return new ContinuousBackup({
     ...{ target, self, clusterId, raft, log, store, logger },
+    place: opened.place,
+    isRestored: () => identity.restored !== undefined || storedSettings(store).restoredFrom !== undefined,
+    lostKeyFile: () =>
+      (config.protection?.backupKeyFile === undefined && storedSettings(store).backupKeyFile) || undefined,
+    values:
+      stores &&
+      ((folder, signal) => new BackupUpload({ folder, stores, owner: owner(), store, stampMs, time, signal })),
     mark: () => seedOf(store),
     others: () => members.board.others(),
     header: (view) => snapshotHeader(view, { clusterId, first }),
     stateHash: () => health.consistency.latest,
-    stampMs: () => host.stampMs(),
-    time: host.environment.time,
+    stampMs,
+    time,
     alarms: health.alarms,
   });
 }
@@ -228,7 +254,7 @@ function createSweeper(
     isOnDuty: () => raft.leader === config.id && members.catchUp.done && store.get(keys.meta) !== undefined,
     fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, host.leadership()),
     backups: () => [host.backup?.status(), ...others()].filter((status) => status !== undefined),
-    backupReachMs: backup && reachMsOf(backup),
+    backup,
     stampMs: () => host.stampMs(),
     time: host.environment.time,
   });

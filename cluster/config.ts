@@ -33,6 +33,8 @@ export interface NodeConfig {
   /** Requests of this node that wait: polls, plain requests, watches. Beyond them 503 `overloaded`. */
   readonly waitsMax: number;
   readonly settings: Settings;
+  /** Absent: `settings` replace those of the cluster as they are. */
+  readonly protection?: Protection;
   /** The newest cluster version that this node agrees to (protocol/frozen/features.ts). */
   readonly clusterVersionMax: number;
   readonly callback: CallbackConfig;
@@ -48,6 +50,14 @@ export interface NodeConfig {
   /** Anybody in the network may use the API, and nobody has said that this is meant. */
   readonly isOpen?: boolean;
 }
+
+/** The options that protect data, as far as the node was given them. An empty text switches a store or a key off. */
+export type Protection = Partial<
+  Pick<
+    Settings,
+    "retentionMs" | "requestMemoryMs" | "backupKeepMs" | "valuesKeepMs" | "backupTo" | "backupKeyFile" | "valuesTo"
+  >
+>;
 
 export interface CallbackConfig {
   /** Calls of this node in flight at once; 0 turns the dispatcher off. */

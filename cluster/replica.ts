@@ -21,6 +21,7 @@ import type { Health } from "./health/health.js";
 import type { Host } from "./host.js";
 import { closedLinks, type Ban, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
+import { absentStores, storedSettings } from "./members/protection.js";
 import type { Metrics } from "./metrics.js";
 import type { Committed } from "./node.js";
 import { withPackedJournal } from "./requests/journal-packing.js";
@@ -56,6 +57,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
   readonly #driver: Driver;
   #peers: Awaited<ReturnType<OpenLinks>> | undefined;
   #timers: readonly Cancel[] = [];
+  readonly #warnings = new Set<string>();
   #closing = false;
   #closed: Promise<void> | undefined;
 
@@ -171,7 +173,17 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
 
   onTerm(term: Term): void {
     this.requests.proposals.onTerm(term);
+    this.#warnOfAbsentStores();
     this.members.duties.onTerm(term);
+  }
+
+  #warnOfAbsentStores(): void {
+    const { protection } = this.#config;
+    if (protection === undefined) return;
+    for (const text of absentStores(protection, storedSettings(this.store))) {
+      if (!this.#warnings.has(text)) this.#hooks.logger.warn({ event: "options.absent" }, text);
+      this.#warnings.add(text);
+    }
   }
 
   onReads(states: readonly ReadState[]): void {

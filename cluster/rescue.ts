@@ -14,6 +14,7 @@ import { ownValuesName } from "./disk/directory.js";
 import { readIdentity, type Identity } from "./disk/identity.js";
 import { lockDirectory, lockName, type DirectoryLock } from "./disk/lock.js";
 import { lostAndFound } from "./disk/owner.js";
+import { scratchPrefix } from "./disk/scratch.js";
 import { StorageError } from "./disk/storage-error.js";
 import { SegmentLog } from "./log/segment-log.js";
 import { firstConfiguration } from "./members/configuration.js";
@@ -60,7 +61,8 @@ export async function rescue({ dataDir, file }: { readonly dataDir: string; read
 
 async function copyStopped({ dataDir, work, copy }: Readonly<Record<"dataDir" | "work" | "copy", string>>) {
   const lock = await lockThroughLink(dataDir, work);
-  const filter = (path: string) => ![lockName, lostAndFound, ownValuesName, basename(work)].includes(basename(path));
+  const left = [lockName, lostAndFound, ownValuesName, basename(work)];
+  const filter = (path: string) => !left.includes(basename(path)) && !basename(path).startsWith(scratchPrefix);
   const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
   try {
     for (const name of await readdir(dataDir)) await cp(join(dataDir, name), join(copy, name), options);

@@ -20,6 +20,7 @@ import { firstConfiguration, readConfiguration } from "./members/configuration.j
 import { removedText } from "./members/members.js";
 import { contradictionOf, hasAddress, type KnownMembers } from "./members/start-check.js";
 import { openPeers } from "./peers/mesh.js";
+import { placeOf } from "./place.js";
 import { Replica } from "./replica.js";
 import { RestartingNode } from "./restarting-node.js";
 import { LevelIncoming } from "./snapshots/incoming.js";
@@ -110,7 +111,11 @@ async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: Open
     const { needsSnapshot } = found;
     const events = new EventsFile(dataDir);
     const opened = { identity, instances, refusals, log, store, machine, upkeep, snapshots, events, needsSnapshot };
-    const replica = new Replica(config, hooks, { ...opened, keepSeed: (seed) => keepSeed(dataDir, identity, seed) });
+    const replica = new Replica(config, hooks, {
+      ...opened,
+      place: placeOf(dataDir, identity),
+      keepSeed: (seed) => keepSeed(dataDir, identity, seed),
+    });
     await replica.start(openLinks);
     return replica;
   } catch (error) {

@@ -71,7 +71,7 @@ export function hasForm(value: unknown): boolean {
 
 /** A node makes the key of each upload. Whoever has it, and a token for its namespace, can read the value. */
 export interface Key {
-  /** The cluster that has stored it. Only that one deletes it. A restored cluster reads the values of the earlier one. */
+  /** The cluster that has stored it. Only that one deletes it. A restored cluster takes over a copy of its own. */
   readonly cluster: string;
   /** Without its colon. Empty if the writer had none. */
   readonly namespace: string;
@@ -120,7 +120,7 @@ export interface ValueKeyOut {
   readonly Key: string;
 }
 
-/** The response of `POST /value/sweep`. It counts only the values that this cluster has stored. */
+/** The response of `POST /value/sweep`. It counts only the values that this cluster has stored or takes over. */
 export interface SweepOut {
   /** Values that a record names. */
   readonly Needed: ValueCountOut;

@@ -4,9 +4,11 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { checkUnused, inspectArchive, restoreNode } from "../cluster/snapshots/restore.js";
+import { readContents } from "../cluster/backup-contents.js";
+import { checkUnused } from "../cluster/snapshots/restore.js";
 import { options } from "../src/options.js";
-import { described } from "../src/cli/backups.js";
+import { sourcesOfFile } from "../src/cli/backup-values.js";
+import { described, restoreWithValues } from "../src/cli/backups.js";
 import { createCluster, type ClusterFile, type Wanted } from "../src/cli/local/cluster-file.js";
 import { membersOf } from "../src/cli/local/node-process.js";
 
@@ -43,12 +45,13 @@ function parseOptions(argv: readonly string[]): Options {
 
 async function restore({ from, data, ...wanted }: Options): Promise<ClusterFile> {
   await checkUnused(data);
-  const archive = await inspectArchive(from);
+  const archive = await readContents(from);
+  const places = { inside: await sourcesOfFile(from), signal: new AbortController().signal };
   process.stdout.write(`${described(archive)}\n`);
   const cluster = await createCluster(data, wanted);
   try {
     for (const { id } of cluster.members) {
-      await restoreNode(archive, {
+      await restoreWithValues(archive, places, {
         dataDir: join(data, id),
         id,
         clusterId: cluster.clusterId,

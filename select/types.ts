@@ -376,6 +376,14 @@ export interface Settings {
   readonly version?: number;
   /** The engine sets it from the rise to version 3 until no gate is left (gates/conversion.ts). */
   readonly isConverting?: true;
+  /** The options of the leaders that protect data (cluster/members/protection.ts). The engine only stores them. */
+  readonly backupKeepMs?: number;
+  readonly valuesKeepMs?: number;
+  readonly backupTo?: string;
+  readonly backupKeyFile?: string;
+  readonly valuesTo?: string;
+  /** The clusters from which this one was restored, with spaces between them. Each is `<ID>~<8 digits of its mark>`. */
+  readonly restoredFrom?: string;
 }
 
 /** The one record that every entry replaces. */

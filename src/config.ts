@@ -8,7 +8,8 @@ import { parseArgs } from "node:util";
 import type { ApiLimits } from "../api/rules.js";
 import { resolve, sep } from "node:path";
 import type { BackupTarget } from "../cluster/backup/uploader.js";
-import type { NodeConfig } from "../cluster/config.js";
+import type { NodeConfig, Protection } from "../cluster/config.js";
+import { ownValuesName } from "../cluster/disk/directory.js";
 import type { ValuesTarget } from "../cluster/values/value-store.js";
 import { parseAllow } from "../cluster/callbacks/guard.js";
 import { urlHost } from "../api/addresses.js";
@@ -83,7 +84,30 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
   // Release 0.1.0 had only `--attempts-max`, for callbacks too.
   const areCounted = isGiven("attemptsMax") && !isGiven("callbackRetryMs");
-  return { ...assemble(values as Values, areCounted), ...(backup && { backup }), ...(largeValues && { largeValues }) };
+  const config = assemble(values as Values, areCounted);
+  const node = { ...config.node, protection: protectionOf(values as Values, isGiven) };
+  return { ...config, node, ...(backup && { backup }), ...(largeValues && { largeValues }) };
+}
+
+function protectionOf(values: Values, isGiven: (name: OptionName) => boolean): Protection {
+  const { retentionMs, requestMemoryMs, backupTo, backupKeyFile, valuesTo, dataDir } = values;
+  // A restore may run in another working directory.
+  const absolute = (url = "") => (url.startsWith("file:") ? `file:${folderOf(url)}` : url);
+  const isLocal = absolute(valuesTo) === localValuesOf(dataDir);
+  return {
+    ...(isGiven("retentionMs") && { retentionMs }),
+    ...(isGiven("requestMemoryMs") && { requestMemoryMs }),
+    ...(isGiven("backupKeep") && { backupKeepMs: values.backupKeep }),
+    ...(isGiven("valuesKeep") && { valuesKeepMs: values.valuesKeep }),
+    ...(isGiven("backupTo") && { backupTo: absolute(backupTo) }),
+    ...(isGiven("backupKeyFile") && backupTo && { backupKeyFile: backupKeyFile ? resolve(backupKeyFile) : "" }),
+    ...(isGiven("valuesTo") && { valuesTo: isLocal ? "" : absolute(valuesTo) }),
+  };
+}
+
+/** The URL of the large values in a data directory. */
+export function localValuesOf(dataDir: string): string {
+  return `file:${resolve(dataDir, ownValuesName)}`;
 }
 
 /** Reads the keys of callbacks, if they are in a file. */
@@ -124,9 +148,13 @@ function isWithin(path: string, dir: string | undefined): boolean {
 
 /** It makes no request to the store either. */
 function readLargeValues(values: Partial<Values>, env: Variables, problems: string[]): ValuesTarget | undefined {
-  const { valuesTo, valuesKeep: keepMs = 0 } = values;
+  const { valuesTo, valuesKeep: keepMs = 0, dataDir = "" } = values;
+  if (valuesTo === undefined) return undefined;
   try {
-    return valuesTo === undefined ? undefined : { stores: [openObjectStore(valuesTo, env)], keepMs };
+    const named = openObjectStore(valuesTo, env);
+    const local = openObjectStore(localValuesOf(dataDir), env);
+    const isLocal = valuesTo.startsWith("file:") && folderOf(valuesTo) === folderOf(local.url);
+    return { stores: isLocal ? [local] : [named, local], local, keepMs };
   } catch (error) {
     return void problems.push(`--values-to: ${(error as Error).message}`);
   }

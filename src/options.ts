@@ -151,7 +151,7 @@ export const options = {
     min: 0,
     max: 100_000 * hourMs,
     about:
-      "how long a `done` or `failed` state is kept. A shorter time also applies to states that have ended, a longer one only to those that end later",
+      "how long a `done` or `failed` state is kept. A shorter time also applies to states that have ended, a longer one only to those that end later. Without the option, a cluster keeps a longer time that it has",
   }),
   requestMemoryMs: integer("ms", {
     default: 24 * hourMs,
@@ -274,7 +274,7 @@ export const options = {
     default: "9d",
     min: "1s",
     about:
-      "a large value is deleted when no run has needed it for this long. Older backups then lack it. " +
+      "a large value is deleted when no run has needed it for this long. Backups keep what they need. " +
       "With less than an hour, a value can be deleted just before a run stores its reference",
   }),
 

@@ -18,11 +18,11 @@ import { createCallbackCheck } from "../cluster/callbacks/guard.js";
 import type { ValueStore } from "../cluster/node.js";
 import type { RestartingNode } from "../cluster/restarting-node.js";
 import { serveNode, StartError } from "../cluster/start.js";
-import { openValueStore, type ValuesTarget } from "../cluster/values/value-store.js";
-import { openObjectStore } from "../objects/open.js";
+import { openValueStore } from "../cluster/values/value-store.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
+import { withMountChecks, type Guarded } from "./mounted-folders.js";
 import { openLog, stopOn, type LogListener } from "./process.js";
 import { idleSignals, onSignal } from "./signals.js";
 import { serveApi } from "./serve-api.js";
@@ -68,16 +68,12 @@ export interface Embedding {
   readonly audits?: boolean;
   readonly onStopping?: () => void;
   readonly onLog?: LogListener;
-  /** The URL of a second store for large values, which gets no new ones. */
-  readonly olderValues?: string;
-  /** It is logged when the first large value is stored. */
-  readonly valuesWarning?: string;
 }
 
 /** Begins the normal shutdown. */
 type Stop = (reason: string) => void;
 
-async function run(config: Config, logger: Logger, onFatal: (error: unknown) => never, how: Embedding): Promise<Stop> {
+async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) => never, how: Embedding): Promise<Stop> {
   const registry = new Registry();
   const rules = { limits: config.api.limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
   const credentials = new Credentials(config.api, logger);
@@ -90,7 +86,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     registry,
     onFatal,
     backup: config.backup,
-    largeValues: withOlderValues(config.largeValues, how),
+    largeValues: config.largeValues,
     files: () => credentials.status(),
     render: (handOut, restore) => {
       tokens.checkCall(handOut.state);
@@ -106,9 +102,10 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   };
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
+  config.watch();
   const memberUrl = (id: string) => node.memberUrl(id);
   const { clusterId } = config.node;
-  const values = valueStoreOf(node, { clusterId, hooks, warning: how.valuesWarning });
+  const values = valueStoreOf(node, config);
   const options = { ...rules, logger, registry, memberUrl, values, clusterId, audits: how.audits };
   const listener = await serveApi(node, config.api, credentials, options);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
@@ -134,26 +131,11 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   return stop;
 }
 
-function withOlderValues(target: ValuesTarget | undefined, { olderValues }: Embedding): ValuesTarget | undefined {
-  if (target === undefined || olderValues === undefined) return target;
-  return { ...target, stores: [...target.stores, openObjectStore(olderValues, process.env)] };
-}
-
-function valueStoreOf(
-  node: RestartingNode,
-  given: { readonly clusterId: string; readonly hooks: NodeHooks; readonly warning: string | undefined },
-): ValueStore | undefined {
-  const { largeValues, logger } = given.hooks;
+function valueStoreOf(node: RestartingNode, { largeValues, node: { clusterId } }: Config): ValueStore | undefined {
   if (largeValues === undefined) return undefined;
-  const owner = () => ({ clusterId: given.clusterId, mark: node.mark });
+  const owner = () => ({ clusterId, mark: node.mark });
   const store = openValueStore({ stores: largeValues.stores, owner, nowMs: () => node.nowMs() });
-  let { warning } = given;
-  const put: ValueStore["put"] = (...upload) => {
-    if (warning !== undefined) logger.warn({ event: "values.unsaved" }, warning);
-    warning = undefined;
-    return store.put(...upload);
-  };
-  return { ...store, put, sweep: (isDryRun) => node.sweepValues(isDryRun) };
+  return { ...store, sweep: (isDryRun) => node.sweepValues(isDryRun) };
 }
 
 /** Runs a node with the flags and variables of this process. Resolves when it serves, or has printed its help. */
@@ -162,7 +144,7 @@ export async function runProgram(how: Embedding = {}): Promise<Stop | undefined>
   const argv = process.argv.slice(2);
   if (argv.includes("--help") || argv[0] === "-h") return void process.stdout.write(helpText());
   if (argv.includes("--version")) return void process.stdout.write(`${version}\n`);
-  const config = readConfig();
+  const config = withMountChecks(readConfig(), true);
   const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat, how.onLog);
   const onFatal = stopOn(logger, "the node stops");
   for (const signal of idleSignals)

@@ -115,7 +115,7 @@ function missing(cluster: string): SlctError {
   const causes = [
     "No run has needed it for the time of --values-keep, and it was deleted",
     "or the nodes do not all have the same --values-to",
-    `or the data was moved or restored without the folder ${cluster}/values of its store`,
+    `or the data was moved without the folder ${cluster}/values of its store, or restored from a backup that lacked the value`,
   ];
   return new SlctError("not_found", `The store has no value with this key. ${causes.join("; ")}.`, { reason: "value" });
 }

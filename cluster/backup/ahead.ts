@@ -21,3 +21,13 @@ export async function* ahead<T, R>(
   }
   yield* started;
 }
+
+/** Calls `use` for each item, with up to `count` calls under way. The first error ends it. */
+export async function forEachAhead<T>(
+  items: AsyncIterable<T> | Iterable<T>,
+  count: number,
+  use: (item: T) => Promise<unknown>,
+): Promise<void> {
+  const calls = ahead(items, count, use);
+  while ((await calls.next()).done !== true);
+}

@@ -2,14 +2,12 @@
  * The continuous backup, as the node sees it: whether this node uploads now, its status, and the alarm.
  */
 import type { Raft } from "../../raft/raft.js";
-import type { NodeId } from "../../raft/types.js";
 import type { Alarms } from "../health/alarms.js";
 import type { BackupStatus, NodeStatus } from "../links.js";
 import type { Need } from "../snapshots/kept-log.js";
 import { Uploader, type UploaderParts } from "./uploader.js";
 
 export interface ContinuousBackupParts extends Omit<UploaderParts, "mark" | "term"> {
-  readonly self: NodeId;
   readonly raft: Pick<Raft, "leader" | "term">;
   /** The mark of the cluster. Empty until this node has its first records. */
   readonly mark: () => string;

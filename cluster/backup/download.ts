@@ -7,7 +7,7 @@
 import type { Entry, Index } from "../../raft/types.js";
 import { stampOf } from "../codec.js";
 import type { StateMark } from "../links.js";
-import { ArchiveError, type ArchiveHeader } from "../snapshots/archive-format.js";
+import { ArchiveError, type ArchiveHeader, type ArchivePart } from "../snapshots/archive-format.js";
 import { readArchive } from "../snapshots/archive.js";
 import type { Incoming } from "../snapshots/incoming.js";
 import { ahead } from "./ahead.js";
@@ -63,22 +63,35 @@ export async function downloadSnapshot(options: DownloadOptions, incoming: Incom
 }
 
 async function receive(folder: BackupFolder, id: SnapshotId, incoming: Incoming): Promise<ArchiveHeader> {
-  const { parts } = await folder.getSnapshot(id);
-  const numbers = Array.from({ length: parts }, (_, position) => position + 1);
   let header: ArchiveHeader | undefined;
   await incoming.open("restore");
   try {
-    for await (const part of readArchive(ahead(numbers, partsAtOnce, (number) => folder.getPart(id, number)))) {
+    for await (const part of readSnapshot(folder, id)) {
       if (part.kind === "header") header = part.header;
       else if (part.kind === "records") await incoming.add(part.records);
       else if (header !== undefined) await incoming.complete(header, part.trailer);
     }
   } catch (error) {
-    if (!(error instanceof ArchiveError)) throw error;
-    throw new DamageError(`${folder.urlOf(snapshotName(id))} cannot be read: ${error.message}`);
+    throw asDamage(error, folder, id);
   }
   if (header === undefined) throw new DamageError(`${folder.urlOf(snapshotName(id))} is empty`);
   return header;
+}
+
+/** @throws BackupError, StoreError */
+export async function* readSnapshot(folder: BackupFolder, id: SnapshotId): AsyncGenerator<ArchivePart> {
+  const { parts } = await folder.getSnapshot(id);
+  const numbers = Array.from({ length: parts }, (_, position) => position + 1);
+  try {
+    yield* readArchive(ahead(numbers, partsAtOnce, (number) => folder.getPart(id, number)));
+  } catch (error) {
+    throw asDamage(error, folder, id);
+  }
+}
+
+function asDamage(error: unknown, folder: BackupFolder, id: SnapshotId): unknown {
+  if (!(error instanceof ArchiveError)) return error;
+  return new DamageError(`${folder.urlOf(snapshotName(id))} cannot be read: ${error.message}`);
 }
 
 /** Applies the log behind a snapshot. */

@@ -9,3 +9,9 @@ export class BackupError extends Error {
 
 /** An object is missing or damaged. Other objects may have the same entries. */
 export class DamageError extends BackupError {}
+
+/** For a read whose content is optional. Errors of the store still count. */
+export function ignoreBackupError(error: unknown): undefined {
+  if (error instanceof BackupError) return undefined;
+  throw error;
+}

@@ -1,17 +1,19 @@
 /**
  * Finds the backup of a cluster at a URL. Several clusters may back up to one URL, each into the folder of its ID.
  */
+import { byteCountText } from "../../protocol/value-text.js";
+import { stampOf } from "../codec.js";
 import { pointText } from "./download.js";
-import { BackupError } from "./errors.js";
-import { BackupFolder, type FolderOptions } from "./folder.js";
-import type { SnapshotId } from "./names.js";
+import { BackupError, ignoreBackupError } from "./errors.js";
+import { BackupFolder, type FolderOptions, type ListedLog } from "./folder.js";
+import { partsPrefixOf, type SnapshotId } from "./names.js";
 
 export interface Search extends Omit<FolderOptions, "prefix" | "mark"> {
   /** Absent: the only cluster that has a backup there. */
   readonly clusterId?: string | undefined;
 }
 
-interface Found {
+export interface Found {
   readonly clusterId: string;
   readonly folder: BackupFolder;
   readonly newest: SnapshotId;
@@ -32,13 +34,30 @@ export async function findBackup(search: Search): Promise<BackupFolder> {
     throw new BackupError(`${store.url} has no backup with a complete snapshot. Give the URL of --backup-to`);
   if (found.length === 1 && clusterId === undefined) return first.folder;
   const problem = clusterId === undefined ? "has backups of several clusters" : `has no backup of cluster ${clusterId}`;
-  const lines = found
-    .sort((a, b) => b.newest.timeMs - a.newest.timeMs)
-    .map((one) => `--from-cluster ${one.clusterId} (last snapshot ${pointText(one.newest)})`);
+  const ends = await Promise.all(found.map(endOf));
+  const lines = ends
+    .sort((a, b) => b.point.timeMs - a.point.timeMs)
+    .map((end) => `--from-cluster ${end.clusterId} (last write ${pointText(end.point)}, ${byteCountText(end.bytes)})`);
   throw new BackupError([`${store.url} ${problem}. Choose one:`, ...lines].join("\n"));
 }
 
-async function findAll(search: Search): Promise<Found[]> {
+/** The last write of a backup, and the size of the snapshot and the log that a restore of it reads. */
+async function endOf({ clusterId, folder, newest }: Found) {
+  let bytes = 0;
+  for await (const part of folder.list(partsPrefixOf(newest))) bytes += part.bytes;
+  let last: ListedLog | undefined;
+  for await (const object of folder.logBehind(newest.index)) {
+    bytes += object.bytes;
+    if (object.last >= (last?.last ?? 0)) last = object;
+  }
+  // Without its key, a backup shows only the time of its snapshot.
+  const log = last && (await folder.getLog(last).catch(ignoreBackupError));
+  const timeMs = log?.entries.map(stampOf).findLast((stamp) => stamp !== undefined) ?? newest.timeMs;
+  return { clusterId, bytes, point: { index: last?.last ?? newest.index, timeMs } };
+}
+
+/** The clusters that have a backup at the URL. @throws BackupError if it has too many folders; StoreError */
+export async function findAll(search: Search): Promise<Found[]> {
   const { store, signal } = search;
   const found: Found[] = [];
   let count = 0;

@@ -21,6 +21,7 @@ import {
   type LogRange,
   type SnapshotId,
 } from "./names.js";
+import { questionName, type Mailbox } from "./presence.js";
 import { envelopeOf, seal, unseal, type BackupKey, type Envelope } from "./seal.js";
 
 export interface FolderOptions {
@@ -53,6 +54,11 @@ export interface SnapshotContent {
   readonly takenMs: number;
 }
 
+interface Opened {
+  readonly content: Buffer;
+  readonly envelope: Envelope;
+}
+
 type StoredEntry = readonly [term: Term, isConfiguration: boolean, data: Uint8Array];
 type StoredLog = readonly [entries: readonly StoredEntry[], stateHash: StateMark | null];
 
@@ -81,6 +87,26 @@ export class BackupFolder {
     return this.#options.keys[0]?.identity;
   }
 
+  /** The identities of all keys that decrypt. */
+  get keyIds(): string[] {
+    return this.#options.keys.map(({ identity }) => identity);
+  }
+
+  /** Undefined until an object has been read. */
+  get mark(): string | undefined {
+    return this.#mark;
+  }
+
+  get store(): ObjectStore {
+    return this.#options.store;
+  }
+
+  /** Where the node that uploads is asked whether it runs. */
+  get mailbox(): Mailbox {
+    const { store, prefix, signal } = this.#options;
+    return { store, key: prefix + questionName, signal };
+  }
+
   urlOf(name: string): string {
     return `${this.#options.store.url}/${this.#options.prefix}${name}`;
   }
@@ -98,10 +124,17 @@ export class BackupFolder {
     for await (const object of this.logFrom(index + 1 - objectEntriesMax)) if (object.last > index) yield object;
   }
 
+  /** The object that reaches furthest. Undefined if none has entries behind `index`. */
+  async lastLog(index: Index): Promise<ListedLog | undefined> {
+    let last: ListedLog | undefined;
+    for await (const object of this.logBehind(index)) if (object.last >= (last?.last ?? 0)) last = object;
+    return last;
+  }
+
   /** @returns the size of the object */
   putLog(range: LogRange, { entries, stateHash }: LogContent): Promise<number> {
     const stored = entries.map(({ term, kind, data }): StoredEntry => [term, kind === "configuration", data]);
-    return this.#put(logName(range), encode([stored, stateHash ?? null] satisfies StoredLog));
+    return this.put(logName(range), encode([stored, stateHash ?? null] satisfies StoredLog));
   }
 
   /** @throws BackupError, as all that read an object */
@@ -126,7 +159,7 @@ export class BackupFolder {
 
   /** Makes the snapshot complete. */
   async putSnapshot(id: SnapshotId, content: SnapshotContent): Promise<void> {
-    await this.#put(snapshotName(id), encode(content));
+    await this.put(snapshotName(id), encode(content));
   }
 
   async getSnapshot(id: SnapshotId): Promise<SnapshotContent & Envelope> {
@@ -136,7 +169,7 @@ export class BackupFolder {
 
   /** @returns the size of the object */
   putPart(id: SnapshotId, number: number, content: Uint8Array): Promise<number> {
-    return this.#put(partName(id, number), content);
+    return this.put(partName(id, number), content);
   }
 
   async getPart(id: SnapshotId, number: number): Promise<Buffer> {
@@ -154,7 +187,8 @@ export class BackupFolder {
     return store.delete(prefix + name, { signal });
   }
 
-  async #put(name: string, content: Uint8Array): Promise<number> {
+  /** @returns the size of the object */
+  async put(name: string, content: Uint8Array): Promise<number> {
     const { store, prefix, keys, mark, signal } = this.#options;
     invariant(mark !== undefined, "only a node of the cluster writes to its backup");
     const bytes = await seal(content, { name, mark, key: keys[0] });
@@ -162,11 +196,22 @@ export class BackupFolder {
     return bytes.length;
   }
 
-  async #get(name: string): Promise<{ readonly content: Buffer; readonly envelope: Envelope }> {
+  /** @returns the content of an object; undefined if it is missing */
+  async find(name: string): Promise<Buffer | undefined> {
+    return (await this.#read(name))?.content;
+  }
+
+  async #get(name: string): Promise<Opened> {
+    const opened = await this.#read(name);
+    if (opened === undefined) throw new DamageError(`${this.urlOf(name)} is missing`);
+    return opened;
+  }
+
+  async #read(name: string): Promise<Opened | undefined> {
     const { store, prefix, keys, signal } = this.#options;
     const place = { name, url: this.urlOf(name) };
     const found = await store.get(prefix + name, { signal });
-    if (found === undefined) throw new DamageError(`${place.url} is missing`);
+    if (found === undefined) return undefined;
     const bytes = Buffer.from(found.buffer, found.byteOffset, found.byteLength);
     const envelope = envelopeOf(bytes, place);
     this.#mark ??= envelope.mark;

@@ -20,6 +20,10 @@ export interface LogUploadParts {
   readonly stateHash: () => StateMark | undefined;
   /** The clock that stamps the entries. */
   readonly stampMs: () => number;
+  /** Called before the first upload. @param isNew the folder has no backup yet @throws if this node must not write */
+  readonly admit: (isNew: boolean) => Promise<void>;
+  /** These entries are uploaded when it resolves. */
+  readonly prepare: (entries: readonly Entry[]) => Promise<void>;
   readonly onUploaded: (bytes: number) => void;
   /** The entries up to `index` will not be uploaded, so the backup needs a snapshot of this index or a later one. */
   readonly onGap: (index: Index, sinceMs: number) => void;
@@ -75,6 +79,7 @@ export class LogUpload {
     const entries = log.entries(first, Math.min(lastMax, index + objectEntriesMax) + 1, objectBytesMax);
     const last = index + entries.length;
     this.#pendingSinceMs = firstStampOf(entries) ?? this.#pendingSinceMs;
+    await this.#parts.prepare(entries);
     const newest = this.#parts.stateHash();
     const stateHash = newest !== undefined && newest.index >= first && newest.index <= last ? newest : undefined;
     onUploaded(await folder.putLog({ first, last }, { entries, stateHash }));
@@ -98,6 +103,7 @@ export class LogUpload {
         `${folder.url} has entries that this node lacks, up to index ${end}. Is the data directory an old copy, or ` +
           `does a copy of it run elsewhere? Restore the backup, or give this node another --backup-to`,
       );
+    await this.#parts.admit(end === 0);
     // The entries of a damaged object are uploaded again.
     const logEnd = object && (content === undefined ? object.first - 1 : object.last);
     const known = [logEnd, snapshot?.index].filter((index) => index !== undefined);

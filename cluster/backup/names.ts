@@ -4,6 +4,8 @@
  * - `log/<group>/<first>-<last>`: the entries from `first` to `last`
  * - `parts/<snapshot>/<number>`: a part of a snapshot
  * - `snapshots/<snapshot>`: the number of its parts. It is written last, so the snapshot is complete if it exists
+ * - `claims/node-<ID>`: where the data directory of a node is (claim.ts)
+ * - `copies/…`: large values (../values/copies.ts)
  *
  * A snapshot is named `<index>-<term of the node that uploaded it>-<log time>`.
  */
@@ -23,6 +25,17 @@ export interface SnapshotId {
 }
 
 export const [logPrefix, partsPrefix, snapshotsPrefix] = ["log/", "parts/", "snapshots/"];
+
+export const copiesPrefix = "copies/";
+const claimsPrefix = "claims/";
+/** All objects of a backup, in the order of their removal: a restore never begins with a snapshot that lacks its rest. */
+export const backupPrefixes = [snapshotsPrefix, partsPrefix, logPrefix, copiesPrefix, claimsPrefix];
+/** An empty file that keeps the folder of a cluster in a store that is a folder (src/mounted-folders.ts). */
+export const anchorName = "mounted";
+
+export function claimName(nodeId: string): string {
+  return `${claimsPrefix}node-${nodeId}`;
+}
 
 /** The most entries in an object. So a reader knows from which name on it must list to find an entry. */
 export const objectEntriesMax = 16_384;

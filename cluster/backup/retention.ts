@@ -4,7 +4,7 @@
  * A restore to a time needs the last snapshot before it, and the log behind that. So the newest snapshot always stays,
  * however old it is.
  */
-import { ahead } from "./ahead.js";
+import { forEachAhead } from "./ahead.js";
 import type { BackupFolder } from "./folder.js";
 import { logName, partsPrefixOf, snapshotName, type SnapshotId } from "./names.js";
 
@@ -24,9 +24,8 @@ export async function deleteExpired(folder: BackupFolder, keptFromMs: number): P
   await deleteAll(folder, logUpTo(folder, oldestKept));
 }
 
-export async function deleteAll(folder: BackupFolder, names: AsyncIterable<string> | Iterable<string>): Promise<void> {
-  const deletes = ahead(names, deletesAtOnce, (name) => folder.delete(name));
-  while ((await deletes.next()).done !== true);
+export function deleteAll(folder: BackupFolder, names: AsyncIterable<string> | Iterable<string>): Promise<void> {
+  return forEachAhead(names, deletesAtOnce, (name) => folder.delete(name));
 }
 
 async function* partsOf(folder: BackupFolder, id: SnapshotId): AsyncGenerator<string> {

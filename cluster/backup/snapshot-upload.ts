@@ -21,6 +21,7 @@ export interface SnapshotUploadParts {
   readonly store: Pick<Store, "appliedIndex" | "readView">;
   readonly header: (view: ReadView) => Omit<ArchiveHeader, "index" | "term">;
   readonly term: () => Term;
+  readonly onSnapshot: () => void;
   /** A snapshot is replaced when it is this old, unless nothing has changed. */
   readonly ageMsMax: number;
   /** The clock that stamps the entries. */
@@ -128,6 +129,7 @@ export class SnapshotUpload {
     await deleteAll(folder, unfinished).catch(() => undefined);
     const begunMs = time.nowMs();
     const { index, bytes } = await this.#uploadView();
+    this.#parts.onSnapshot();
     const tookMs = Math.round(time.nowMs() - begunMs);
     logger.info({ event: "backup.snapshot", index, bytes, tookMs }, `uploaded a snapshot, because ${reason}`);
   }

@@ -4,11 +4,13 @@
  */
 import type { Logger } from "pino";
 import type { ObjectStore } from "../../objects/store.js";
-import type { Index } from "../../raft/types.js";
+import type { Entry, Index, NodeId } from "../../raft/types.js";
 import type { Time } from "../environment.js";
+import { Admission, type AdmissionParts } from "./admission.js";
 import { BackupFolder } from "./folder.js";
 import { Job, type Problem } from "./job.js";
 import { LogUpload, type LogUploadParts } from "./log-upload.js";
+import { Presence, type Addressee } from "./presence.js";
 import { deleteExpired } from "./retention.js";
 import type { BackupKey } from "./seal.js";
 import { SnapshotUpload, type SnapshotUploadParts } from "./snapshot-upload.js";
@@ -23,11 +25,36 @@ export interface BackupTarget {
   readonly keepMs: number;
 }
 
+/** Copies the large values into the backup (../values/backup-upload.ts). */
+export interface ValuesUpload {
+  /** Undefined if the backup has the values of all uploaded entries. */
+  readonly gap: ValuesGap | undefined;
+  /** `upload` has work. */
+  readonly isDue: boolean;
+  /** Copies the values that these entries name, or leaves them to `upload`. It never rejects. */
+  uploadFor(entries: readonly Entry[]): Promise<void>;
+  /** Copies all values that the backup lacks. @throws StoreError, BackupError */
+  upload(): Promise<void>;
+  /** Lets `upload` compare all records with the backup. */
+  searchAgain(): void;
+}
+
+export interface ValuesGap {
+  /** A restore up to here has its values. */
+  readonly index: Index;
+  /** Undefined as long as no value is known to be missing. */
+  readonly sinceMs: number | undefined;
+}
+
 export interface UploaderParts
   extends
+    Pick<AdmissionParts, "place" | "isRestored" | "lostKeyFile">,
     Pick<LogUploadParts, "log" | "stateHash" | "stampMs">,
     Pick<SnapshotUploadParts, "store" | "header" | "term"> {
   readonly target: BackupTarget;
+  /** Absent: the node has no store for large values. */
+  readonly values?: ((folder: BackupFolder, signal: AbortSignal) => ValuesUpload) | undefined;
+  readonly self: NodeId;
   readonly clusterId: string;
   readonly mark: string;
   readonly time: Time;
@@ -60,7 +87,9 @@ export class Uploader {
   readonly #stop = new AbortController();
   readonly #log: LogUpload;
   readonly #snapshots: SnapshotUpload;
-  readonly #jobs: Readonly<Record<"log" | "snapshots" | "check" | "retention", Job>>;
+  readonly #jobs: Readonly<Record<"log" | "values" | "snapshots" | "check" | "retention", Job>>;
+  readonly #values: ValuesUpload | undefined;
+  readonly #presence: Presence;
 
   constructor(parts: UploaderParts) {
     const { target, clusterId, mark, stampMs, time, logger } = parts;
@@ -73,10 +102,15 @@ export class Uploader {
       signal,
     });
     const ageMsMax = snapshotAgeMsOf(target);
-    const snapshots = new SnapshotUpload({ ...parts, folder, ageMsMax, signal });
+    const values = parts.values?.(folder, signal);
+    const onSnapshot = () => values?.searchAgain();
+    const snapshots = new SnapshotUpload({ ...parts, folder, ageMsMax, onSnapshot, signal });
+    const admission = new Admission({ ...parts, folder, signal });
     const log = new LogUpload({
       ...parts,
       folder,
+      admit: (isNew) => admission.admit(isNew),
+      prepare: async (entries) => values?.uploadFor(entries),
       onUploaded: (bytes) => snapshots.onUploaded(bytes),
       onGap: (index, sinceMs) => snapshots.onGap(index, sinceMs),
     });
@@ -86,8 +120,11 @@ export class Uploader {
     this.#parts = parts;
     this.#log = log;
     this.#snapshots = snapshots;
+    this.#values = values;
+    this.#presence = new Presence(folder.mailbox, (to) => this.#isAsked(to), time);
     this.#jobs = {
       log: new Job({ ...often, what: "upload the log", run: () => log.upload() }),
+      values: new Job({ ...often, what: "copy large values", run: async () => values?.upload() }),
       snapshots: new Job({ ...seldom, what: "upload a snapshot", run: () => snapshots.upload(log.index ?? 0) }),
       check: new Job({
         ...often,
@@ -110,31 +147,35 @@ export class Uploader {
 
   /** The last entry that a restore reaches. 0 if it is not known, or the backup waits for a snapshot. */
   get restorableIndex(): Index {
-    return this.#snapshots.isWhole ? this.uploadedIndex : 0;
+    return this.#snapshots.isWhole ? Math.min(this.uploadedIndex, this.#values?.gap?.index ?? Infinity) : 0;
   }
 
   /** The age of the oldest entry that a restore would lack. */
   get lagMs(): number {
     const nowMs = this.#parts.stampMs();
-    return nowMs - Math.min(nowMs, this.#log.pendingSinceMs ?? nowMs, this.#snapshots.gapSinceMs ?? nowMs);
+    const lacks = [this.#log.pendingSinceMs, this.#snapshots.gapSinceMs, this.#values?.gap?.sinceMs];
+    return nowMs - Math.min(nowMs, ...lacks.map((sinceMs) => sinceMs ?? nowMs));
   }
 
   /** What keeps new entries out of the backup. */
   get obstacle(): Problem | undefined {
-    const { log, snapshots } = this.#jobs;
-    return log.problem ?? (this.#snapshots.isWhole ? undefined : snapshots.problem);
+    const { log, values, snapshots } = this.#jobs;
+    const ofValues = this.#values?.gap && values.problem;
+    return log.problem ?? (this.#snapshots.isWhole ? ofValues : snapshots.problem);
   }
 
   get problem(): Problem | undefined {
-    const { log, snapshots, retention } = this.#jobs;
-    return log.problem ?? snapshots.problem ?? retention.problem;
+    const { log, values, snapshots, retention } = this.#jobs;
+    return log.problem ?? snapshots.problem ?? values.problem ?? retention.problem;
   }
 
   tick(): void {
-    const { log, snapshots, check, retention } = this.#jobs;
+    const { log, values, snapshots, check, retention } = this.#jobs;
     this.#log.observe();
     log.tick();
+    this.#presence.tick();
     if (!this.#ownsFolder) return;
+    if (this.#values?.isDue) values.tick(true);
     check.tick();
     snapshots.tick(this.#snapshots.reason !== undefined);
     if (this.#snapshots.isWhole) retention.tick();
@@ -143,17 +184,24 @@ export class Uploader {
   /** Uploads the rest, as far as {@link finishMsMax} allows. It never rejects. */
   async finish(): Promise<void> {
     const { time, logger } = this.#parts;
-    const { log, snapshots, check, retention } = this.#jobs;
+    const { log, values, snapshots, check, retention } = this.#jobs;
     const cancel = time.after(finishMsMax, () => this.#stop.abort());
     this.#log.observe();
     await log.runNow();
     if (!this.#snapshots.isWhole) await snapshots.idle;
     if (!this.#snapshots.isWhole && this.#ownsFolder) await snapshots.runNow();
+    if (this.#values?.gap && this.#ownsFolder) await values.runNow();
     cancel();
     this.#stop.abort();
-    await Promise.all([snapshots.idle, check.idle, retention.idle]);
-    if (this.#log.pendingSinceMs !== undefined || !this.#snapshots.isWhole)
+    await Promise.all([values.idle, snapshots.idle, check.idle, retention.idle, this.#presence.idle]);
+    if (this.#log.pendingSinceMs !== undefined || !this.#snapshots.isWhole || this.#values?.gap?.sinceMs !== undefined)
       logger.warn({ event: "backup.unfinished" }, "this node ends its uploads, and the backup lacks the last entries");
+  }
+
+  /** A question for one node comes from a copy of its directory. Only the one that has the claim answers it. */
+  #isAsked({ mark = this.#parts.mark, node }: Addressee): boolean {
+    if (mark !== this.#parts.mark) return false;
+    return node === undefined || (node === this.#parts.self && this.#log.index !== undefined);
   }
 
   /** The upload of the log has found no other cluster in the folder, and the store answers. */

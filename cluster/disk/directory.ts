@@ -12,8 +12,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import { failpoint } from "../failpoint.js";
 import { isMissing } from "./storage-error.js";
 
-/** The folder in which an embedded node keeps large values. It is no part of the log or the records. */
+/** The folder in which an embedded node keeps large values, and a restore puts them. It is no part of the log or the records. */
 export const ownValuesName = "large-values";
+
+/** `slct init --from` writes this file into an embedded folder whose copy becomes the node of a cluster. */
+export const handOverName = "moved-to-cluster";
 
 const isWindows = () => process.platform === "win32";
 

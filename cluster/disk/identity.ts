@@ -33,7 +33,7 @@ export const unfinishedName = "restore-unfinished";
 /** @throws Error if a restore into `dir` was killed */
 export function checkFinished(dir: string): void {
   if (readIfThere(join(dir, unfinishedName)) === undefined) return;
-  throw new Error(`a restore into ${dir} has not finished. Delete all that is in it, and repeat the restore`);
+  throw new Error(`a restore into ${dir} has not finished. Repeat the restore`);
 }
 
 /** The identity of `dir`, whichever node it belongs to; undefined if it is new. @throws Error when it is damaged */

@@ -11,18 +11,21 @@ import { versionOf } from "../../select/version.js";
 import { promoteLagMax } from "../../raft/membership.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
+import type { Protection } from "../config.js";
 import { systemEnvironment, type Environment } from "../environment.js";
 import { conversionOf } from "../requests/conversion.js";
 import type { Timers } from "../requests/timers.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
 import { Learners } from "./learners.js";
+import { withProtection } from "./protection.js";
 
 export interface DutiesOptions {
   readonly raft: Raft;
   readonly store: Pick<Store, "get" | "range">;
   readonly timers: Timers;
   readonly settings: Settings;
+  readonly protection?: Protection | undefined;
   /** The newest cluster version that this node agrees to. */
   readonly newestVersion: number;
   /** The same of another member; 0: it is not connected. */
@@ -110,7 +113,8 @@ export class LeaderDuties {
     const term = this.#term;
     const meta = this.#options.store.get(keys.meta) as Meta | undefined;
     const version = this.#agreedVersion(meta);
-    const { callbackRetryMs = null, ...first } = this.#options.settings;
+    const { settings: own, protection } = this.#options;
+    const { callbackRetryMs = null, ...first } = withProtection(own, protection, meta?.settings ?? {});
     const settings: Settings = has(version, "storedVersion") ? { ...first, callbackRetryMs, version } : first;
     const same =
       meta !== undefined &&

@@ -126,6 +126,7 @@ export class Members {
       store,
       timers,
       settings: config.settings,
+      protection: config.protection,
       newestVersion: config.clusterVersionMax,
       versionOf: (id) => host.links.versionOf(id),
       forgetAfterMs: forgetAfterTimeouts * electionMs,

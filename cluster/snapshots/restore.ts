@@ -9,7 +9,7 @@
  * restored from different ones refuse each other (members/cluster-mark.ts).
  */
 import { createHash, randomUUID } from "node:crypto";
-import { createReadStream } from "node:fs";
+import { createReadStream, existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { keys } from "../../select/keys.js";
@@ -19,10 +19,13 @@ import { decodeConfiguration } from "../../raft/configuration.js";
 import type { Configuration, NodeId, Address } from "../../raft/types.js";
 import { ArchiveError, type ArchiveHeader, type ArchivePart, type ArchiveTrailer } from "./archive-format.js";
 import { readArchive } from "./archive.js";
+import { readAttached } from "./attached-values.js";
+import { seedOf as markOf } from "../members/cluster-mark.js";
 import { configurationKey, forgetting } from "../members/configuration.js";
-import { makeDirectory, move, ownValuesName, replaceFile, syncDirectory } from "../disk/directory.js";
-import { checkFinished, identityName, openIdentity, unfinishedName } from "../disk/identity.js";
+import { makeDirectory, move, ownValuesName, readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
+import { identityName, openIdentity, unfinishedName } from "../disk/identity.js";
 import { giveToOwner, lostAndFound } from "../disk/owner.js";
+import { isRunning, thisProcess } from "../disk/scratch.js";
 import { isMissing } from "../disk/storage-error.js";
 import { loadIndexes } from "../store/load-indexes.js";
 import { SegmentLog } from "../log/segment-log.js";
@@ -53,6 +56,8 @@ export interface NewNode {
 }
 
 const logName = "log";
+/** What a restore writes, besides the large values. The file that marks it as unfinished is removed last. */
+const writtenNames = [identityName, `${identityName}.tmp`, logName, incomingName, storeName, unfinishedName];
 const namesShownMax = 5;
 const readBytes = 1024 * 1024;
 const overlayBytesMax = 32 * 1024 * 1024;
@@ -61,10 +66,14 @@ const overlayBytesMax = 32 * 1024 * 1024;
  * Reads and checks a whole archive. Writes nothing.
  * @throws ArchiveError when it is not a valid archive; errors of the file system
  */
-export async function inspectArchive(file: string): Promise<Inspected> {
+export async function inspectArchive(
+  file: string,
+  onRecord?: (key: string, stored: Buffer) => void,
+): Promise<Inspected> {
   let header: ArchiveHeader | undefined;
   for await (const part of partsOf(file)) {
     if (part.kind === "header") header = part.header;
+    if (part.kind === "records") for (const [key, stored] of part.records) onRecord?.(key, stored);
     if (part.kind !== "trailer" || header === undefined) continue;
     const configuration = decodeConfiguration(header.configuration);
     if (configuration === undefined) throw new ArchiveError(`${file}: an archive without members`);
@@ -75,9 +84,10 @@ export async function inspectArchive(file: string): Promise<Inspected> {
 
 /**
  * Creates the directory, or fills an empty one for its owner. It is durable when this resolves. After a failure, nothing is left of it.
+ * @param addValues puts the large values into the directory
  * @throws Error when the directory is not empty, or the cluster id is the old one; as {@link inspectArchive}
  */
-export async function restoreNode(archive: Inspected, node: NewNode): Promise<void> {
+export async function restoreNode(archive: Inspected, node: NewNode, addValues?: () => Promise<void>): Promise<void> {
   const { dataDir, id, clusterId, members, logSegmentBytes } = node;
   const { header } = archive;
   if (clusterId === header.clusterId)
@@ -87,8 +97,11 @@ export async function restoreNode(archive: Inspected, node: NewNode): Promise<vo
   await checkUnused(dataDir);
   await makeDirectory(dataDir);
   const index = header.index + 1;
+  const madeNames = existsSync(join(dataDir, ownValuesName)) ? writtenNames : [ownValuesName, ...writtenNames];
   try {
-    replaceFile(join(dataDir, unfinishedName), "");
+    replaceFile(join(dataDir, unfinishedName), thisProcess);
+    // A restore that was killed may have left these.
+    await removeAll(dataDir, writtenNames.slice(0, -1));
     const log = await SegmentLog.open({
       dir: join(dataDir, logName),
       clusterId,
@@ -104,33 +117,47 @@ export async function restoreNode(archive: Inspected, node: NewNode): Promise<vo
     }
     await copyRecords(archive, dataDir);
     await beginNewCluster(archive, node);
+    await addValues?.();
     openIdentity(dataDir, clusterId, id, members, { backup: fingerprintOf(archive), index });
     await rm(join(dataDir, unfinishedName));
     await syncDirectory(dataDir);
     giveToOwner(dataDir);
   } catch (error) {
-    for (const name of [identityName, logName, incomingName, storeName, unfinishedName])
-      await rm(join(dataDir, name), { recursive: true, force: true });
+    await removeAll(dataDir, madeNames);
     throw error;
   }
 }
 
+async function removeAll(dir: string, names: readonly string[]): Promise<void> {
+  for (const name of names) await rm(join(dir, name), { recursive: true, force: true });
+}
+
 async function* partsOf(file: string): AsyncGenerator<ArchivePart> {
   try {
-    yield* readArchive(createReadStream(file, { highWaterMark: readBytes }));
+    const archiveBytes = (await readAttached(file))?.archiveBytes ?? Infinity;
+    if (archiveBytes === 0) throw new ArchiveError("it has only large values. Give the file without .values");
+    yield* readArchive(createReadStream(file, { highWaterMark: readBytes, end: archiveBytes - 1 }));
   } catch (error) {
     throw error instanceof ArchiveError ? new ArchiveError(`${file}: ${error.message}`) : error;
   }
 }
 
-/** Large values may be there already: a backup lacks them. @throws Error when the directory has anything else */
+/** Large values may be there already, and the files of a restore that was killed. @throws Error for anything else */
 export async function checkUnused(dir: string): Promise<void> {
-  checkFinished(dir);
+  const restorer = readIfThere(join(dir, unfinishedName));
+  if (restorer !== undefined && restorer !== thisProcess && isRunning(restorer))
+    throw new Error(`another restore into ${dir} is running. Wait for its end`);
+  const ignored = [
+    lostAndFound,
+    ownValuesName,
+    `${unfinishedName}.tmp`,
+    ...(restorer === undefined ? [] : writtenNames),
+  ];
   const found = await readdir(dir).catch((error: unknown) => {
     if (isMissing(error)) return [];
     throw error;
   });
-  const names = found.filter((name) => name !== lostAndFound && name !== ownValuesName).sort();
+  const names = found.filter((name) => !ignored.includes(name)).sort();
   const shown = names.slice(0, namesShownMax).join(", ") + (names.length > namesShownMax ? ", …" : "");
   if (names.length > 0) throw new Error(`${dir} is not empty, and nothing is restored over what is there: ${shown}`);
 }
@@ -165,7 +192,9 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
     if (meta !== undefined) {
       for (const { id } of configuration.members) machine.apply({ index, nowMs: meta.nowMs, command: forgetting(id) });
       const seed = seedOf(meta.seed, `${clusterId} ${fingerprintOf(archive)}`);
-      store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed } satisfies Meta);
+      const origin = `${header.clusterId}~${markOf(store).slice(0, 8)}`;
+      const settings = { ...meta.settings, restoredFrom: `${meta.settings.restoredFrom ?? ""} ${origin}`.trim() };
+      store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed, settings } satisfies Meta);
       await endLeasesOfRuns(store, meta.nowMs);
       store.put(restoreKey, restoreOf(archive, node, { atMs: meta.nowMs, earlier: readRestore(store) }));
     }

@@ -1,42 +1,58 @@
 /**
- * Finds the large values that the records name. It searches their bytes for keys, so it knows nothing of runs or codecs.
+ * Finds the large values that records or entries name. It searches their bytes for keys, so it knows nothing of runs or
+ * codecs, and also finds text that only looks like a key. That is right for keeping and copying values, where a key too many
+ * does no harm. references.ts is for reporting missing ones.
  */
-import { keyMark, keysIn, parseKey } from "../../protocol/large-values.js";
+import { keyMark, keysIn, parseKey, type Key } from "../../protocol/large-values.js";
+import type { Entry } from "../../raft/types.js";
+import type { Command } from "../../select/command.js";
 import { keys } from "../../select/keys.js";
 import type { Raw } from "../../select/types.js";
+import { decodeEntry, stampOf } from "../codec.js";
 import type { Time } from "../environment.js";
 import { unpackedEntry } from "../requests/journal-packing.js";
 import type { ReadView } from "../storage.js";
 import { restFor } from "../store/range.js";
 import { decodeRecord } from "../store/record.js";
-import { idOf } from "./names.js";
 
 /** The part of the time in which the scan reads records. */
 const readShare = 0.5;
 /** It rests after so much work. */
 const busyMsMax = 10;
 
-/** @returns their IDs (names.ts) @throws Error if the view is damaged, or `signal` aborts */
-export async function namedIn(view: ReadView, time: Pick<Time, "nowMs">, signal: AbortSignal): Promise<Set<number>> {
-  const named = new Set<number>();
+/** A key can come several times. @throws Error if the view is damaged, or `signal` aborts */
+export async function* namedIn(view: ReadView, time: Pick<Time, "nowMs">, signal: AbortSignal): AsyncGenerator<Key> {
   let begunMs = time.nowMs();
   for await (const page of view.pages("")) {
-    for (const [name, stored] of page) {
-      for (const text of keysOf(name, stored)) {
-        const key = parseKey(text);
-        if (key !== undefined) named.add(idOf(key));
-      }
-    }
+    yield* page.flatMap(([name, stored]) => keysOfRecord(name, stored));
     signal.throwIfAborted();
     if (time.nowMs() - begunMs < busyMsMax) continue;
     await restFor(time.nowMs() - begunMs, { share: readShare, signal });
     begunMs = time.nowMs();
   }
-  return named;
 }
 
-function keysOf(name: string, stored: Buffer): string[] {
-  const raw = name.startsWith(keys.entries) ? unpackedEntry(decodeRecord(stored) as Raw) : stored;
-  const bytes = Buffer.from(raw.buffer, raw.byteOffset, raw.length);
-  return bytes.includes(keyMark) ? keysIn(bytes.toString("latin1")) : [];
+export function keysOfRecord(name: string, stored: Buffer): Key[] {
+  return keysOf(name.startsWith(keys.entries) ? unpackedEntry(decodeRecord(stored) as Raw) : stored);
+}
+
+export function keysOfEntry(entry: Entry): Key[] {
+  if (stampOf(entry) === undefined) return [];
+  // Only entries of journals can be compressed, so other commands need no decoding.
+  const journal = bufferOf(entry.data).includes("journal") ? journalOf(decodeEntry(entry.data).command) : [];
+  return [entry.data, ...journal.map(unpackedEntry)].flatMap(keysOf);
+}
+
+function journalOf(command: Command): readonly Raw[] {
+  if (command.kind === "group") return command.commands.flatMap(journalOf);
+  return ("journal" in command ? command.journal?.add : undefined) ?? [];
+}
+
+function keysOf(raw: Uint8Array): Key[] {
+  const bytes = bufferOf(raw);
+  return bytes.includes(keyMark) ? keysIn(bytes.toString("latin1")).flatMap((text) => parseKey(text) ?? []) : [];
+}
+
+function bufferOf(raw: Uint8Array): Buffer {
+  return Buffer.from(raw.buffer, raw.byteOffset, raw.length);
 }

@@ -1,25 +1,44 @@
 /**
- * One sweep: notes which large values no record names, and deletes those that have been unnamed for long enough.
+ * One sweep: notes which large values no record names, and deletes those that have been unnamed for long enough. It also
+ * takes over the named values that are still in the folders of other clusters.
  *
  * Nothing counts references, so retention, forks and commits that never happened need no care.
  */
-import type { SweepOut } from "../../protocol/large-values.js";
+import type { Key, SweepOut } from "../../protocol/large-values.js";
 import type { Index } from "../../raft/types.js";
+import { forEachAhead } from "../backup/ahead.js";
 import type { ListedValue, ValuesFolder } from "./folder.js";
 import { notedMax, type Note } from "./note.js";
+import { takeoversAtOnce } from "./takeover.js";
 
 export interface SweepOptions {
-  readonly folders: readonly ValuesFolder[];
+  readonly folders: readonly SweptFolder[];
+  /** The copies in the continuous backup, if that works. They are not counted. */
+  readonly copies: ValuesFolder | undefined;
+  /** Whether the stores have values of any cluster. */
+  readonly hasAny: () => Promise<boolean>;
   /** Reads all records, as they are after the call or later. */
   readonly scan: () => Promise<Scanned>;
   /** Asked after the scan. */
   readonly rule: () => Rule;
+  /** @returns the size of a value of another cluster; undefined if no store has it */
+  readonly takeOver: (key: Key) => Promise<number | undefined>;
+  /** The backup has failed, which must not fail the sweep of the values. */
+  readonly onCopiesError: (error: unknown) => void;
   readonly isDryRun: boolean;
+}
+
+export interface SweptFolder {
+  readonly folder: ValuesFolder;
+  /** The values that were uploaded up to this time stay. */
+  readonly heldUpToMs: number;
 }
 
 export interface Scanned {
   readonly index: Index;
   readonly named: ReadonlySet<number>;
+  /** The named values whose keys other clusters have made, by their IDs. */
+  readonly foreign: ReadonlyMap<number, Key>;
 }
 
 export interface Rule {
@@ -33,28 +52,68 @@ export interface Rule {
 
 type Counts = Record<"Needed" | "Unneeded" | "Deleted", { Count: number; Bytes: number }>;
 
+interface Noted extends SweptFolder {
+  readonly note: Note | undefined;
+}
+
+interface Judging {
+  readonly scanned: Scanned;
+  readonly rule: Rule;
+  readonly counts: Counts;
+  readonly isDryRun: boolean;
+  readonly onNeeded?: (id: number) => void;
+}
+
 /** As the time since which a value is unnamed, it keeps the value for good. */
 const neverMs = Number.MAX_SAFE_INTEGER;
 
 /** @throws StoreError */
-export async function sweep({ folders, scan, rule: ruleNow, isDryRun }: SweepOptions): Promise<SweepOut> {
-  const none = () => ({ Count: 0, Bytes: 0 });
-  const counts: Counts = { Needed: none(), Unneeded: none(), Deleted: none() };
+export async function sweep(options: SweepOptions): Promise<SweepOut> {
+  const { folders, copies, hasAny, scan, rule: ruleNow, takeOver, onCopiesError, isDryRun } = options;
+  const counts = noCounts();
   // The notes are read first, so only a sweep of other data can have written one with a later index than the scan has.
-  const used: (readonly [ValuesFolder, Note | undefined])[] = [];
-  for (const folder of folders) if (await folder.hasValues()) used.push([folder, await folder.readNote()]);
-  if (used.length === 0) return { ...counts, KeepMs: ruleNow().keepMs };
+  const used: Noted[] = [];
+  for (const one of folders) used.push(...(await noted(one)));
+  const unheld = copies && !isDryRun ? { folder: copies, heldUpToMs: -Infinity } : undefined;
+  const [copied] = (unheld && (await noted(unheld).catch(onCopiesError))) ?? [];
+  if (used.length === 0 && copied === undefined && !(await hasAny())) return { ...counts, KeepMs: ruleNow().keepMs };
   const scanned = await scan();
+  const untaken = new Map(scanned.foreign);
   let rule = ruleNow();
-  for (const [folder, note] of used) {
-    if (isSetBack(note, scanned)) rule = { ...rule, obstacle: setBackText(folder) };
-    const { unnamed, due } = await judge(folder, note, { scanned, rule, counts });
-    if (isDryRun) continue;
-    // The note comes first: it must forget a value that is named again, even if the deletions fail.
-    await folder.writeNote({ index: scanned.index, sweptMs: rule.nowMs, unnamed });
-    if (due.size > 0) await folder.deleteWhere(({ id, atMs }) => due.get(id) === atMs);
+  for (const one of used) {
+    if (isSetBack(one.note, scanned)) rule = { ...rule, obstacle: setBackText(one.folder) };
+    await sweepFolder(one, { scanned, rule, counts, isDryRun, onNeeded: (id) => untaken.delete(id) });
   }
+  await forEachAhead(untaken.values(), takeoversAtOnce, async (key) => {
+    const bytes = await takeOver(key);
+    if (bytes !== undefined) count(counts.Needed, bytes);
+  });
+  if (copied) await sweepFolder(copied, { scanned, rule, counts: noCounts(), isDryRun }).catch(onCopiesError);
   return { ...counts, KeepMs: rule.keepMs, ...(rule.obstacle !== undefined && { Delayed: rule.obstacle }) };
+}
+
+function noCounts(): Counts {
+  const none = () => ({ Count: 0, Bytes: 0 });
+  return { Needed: none(), Unneeded: none(), Deleted: none() };
+}
+
+function count(sum: Counts[keyof Counts], bytes: number): void {
+  sum.Count += 1;
+  sum.Bytes += bytes;
+}
+
+/** Empty if the folder has no values. */
+async function noted(one: SweptFolder): Promise<Noted[]> {
+  return (await one.folder.hasValues()) ? [{ ...one, note: await one.folder.readNote() }] : [];
+}
+
+async function sweepFolder(one: Noted, judging: Judging): Promise<void> {
+  const { scanned, rule, isDryRun } = judging;
+  const { unnamed, due } = await judge(one, judging);
+  if (isDryRun) return;
+  // The note comes first: it must forget a value that is named again, even if the deletions fail.
+  await one.folder.writeNote({ index: scanned.index, sweptMs: rule.nowMs, unnamed });
+  if (due.size > 0) await one.folder.deleteWhere(({ id, atMs }) => due.get(id) === atMs);
 }
 
 /** Whether an earlier sweep has read entries that these records lack. */
@@ -62,11 +121,7 @@ export function isSetBack(note: Note | undefined, { index }: Pick<Scanned, "inde
   return note !== undefined && note.index > index;
 }
 
-async function judge(
-  folder: ValuesFolder,
-  note: Note | undefined,
-  { scanned, rule, counts }: { readonly scanned: Scanned; readonly rule: Rule; readonly counts: Counts },
-) {
+async function judge({ folder, note, heldUpToMs }: Noted, { scanned, rule, counts, onNeeded }: Judging) {
   // The lost entries may name what these records do not, and somebody may still restore them.
   const newSinceMs = isSetBack(note, scanned) ? neverMs : rule.nowMs;
   const dueBeforeMs = rule.obstacle === undefined ? rule.nowMs - rule.keepMs - rule.lagMs : -Infinity;
@@ -76,14 +131,14 @@ async function judge(
     if (scanned.named.has(id)) return "Needed";
     const notedMs = note?.unnamed.get(id);
     if (notedMs !== undefined || room-- > 0) unnamed.set(id, notedMs ?? newSinceMs);
-    if (Math.max(notedMs ?? neverMs, atMs) >= dueBeforeMs) return "Unneeded";
+    if (Math.max(notedMs ?? neverMs, atMs) >= dueBeforeMs || atMs <= heldUpToMs) return "Unneeded";
     due.set(id, atMs);
     return "Deleted";
   };
   for await (const value of folder.values()) {
-    const count = counts[kindOf(value)];
-    count.Count += 1;
-    count.Bytes += value.bytes;
+    const kind = kindOf(value);
+    if (kind === "Needed") onNeeded?.(value.id);
+    count(counts[kind], value.bytes);
   }
   return { unnamed, due };
 }

@@ -4,16 +4,23 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Logger } from "pino";
+import type { ObjectStore } from "../../objects/store.js";
 import { SlctError } from "../../protocol/errors.js";
-import type { SweepOut } from "../../protocol/large-values.js";
+import type { Key, SweepOut } from "../../protocol/large-values.js";
+import { BackupFolder } from "../backup/folder.js";
 import { Job } from "../backup/job.js";
+import { snapshotName } from "../backup/names.js";
+import { Presence, questionName } from "../backup/presence.js";
+import { reachMsOf, type BackupTarget } from "../backup/uploader.js";
 import type { Time } from "../environment.js";
 import type { BackupStatus } from "../links.js";
 import type { Store } from "../storage.js";
 import { ValuesFolder } from "./folder.js";
-import type { Owner } from "./names.js";
+import { idOf, isMadeBy, valuesPrefixOf, withoutKeys, type Owner } from "./names.js";
 import { namedIn } from "./scan.js";
-import { isSetBack, sweep, type Rule, type Scanned } from "./sweep.js";
+import { hasAnyValues } from "./sources.js";
+import { isSetBack, sweep, type Rule, type Scanned, type SweptFolder } from "./sweep.js";
+import { moveRestored, takeOver } from "./takeover.js";
 import { refuseForStore, type ValuesTarget } from "./value-store.js";
 
 export interface SweeperParts {
@@ -26,8 +33,8 @@ export interface SweeperParts {
   readonly fresh: () => Promise<void>;
   /** Of all members that have a continuous backup. */
   readonly backups: () => readonly BackupStatus[];
-  /** How far back a restore can reach. Undefined if this node has no continuous backup. */
-  readonly backupReachMs: number | undefined;
+  /** Undefined if this node has no continuous backup. */
+  readonly backup: BackupTarget | undefined;
   /** The clock that stamps the entries. */
   readonly stampMs: () => number;
   readonly time: Pick<Time, "nowMs">;
@@ -41,11 +48,17 @@ const lookMs = 3_600_000;
 const backupWait = { pauseMs: 250, pausesMax: 240 } as const;
 /** Sweeps that run or wait for their turn. */
 const sweepsMax = 4;
+const moveRetryMsMax = 10_000;
+/** A backup ends at most a day behind its last snapshot, unless snapshots have failed. */
+const behindSnapshotMsMax = 2 * 86_400_000;
 
 export class Sweeper {
   readonly #parts: SweeperParts;
   readonly #stop = new AbortController();
   readonly #job: Job;
+  readonly #move: Job;
+  #hasMoved = false;
+  readonly #presence: Presence;
   #queue: Promise<unknown> = Promise.resolve();
   #queued = 0;
   /**
@@ -55,7 +68,7 @@ export class Sweeper {
   #sweptMs: number | undefined;
 
   constructor(parts: SweeperParts) {
-    const { time, logger } = parts;
+    const { target, owner, time, logger } = parts;
     const { signal } = this.#stop;
     setMaxListeners(0, signal);
     this.#parts = parts;
@@ -64,10 +77,26 @@ export class Sweeper {
       ...{ time, logger, signal },
       run: () => this.#sweepIfDue().catch(refuseForStore),
     });
+    this.#move = new Job({
+      name: "sweep",
+      what: "take over the restored large values",
+      intervalMs: 0,
+      retryMsMax: moveRetryMsMax,
+      time,
+      logger,
+      signal,
+      run: () => this.#moveRestored().catch(refuseForStore),
+    });
+    const mailbox = { store: target.stores[0], key: valuesPrefixOf(owner().clusterId) + questionName, signal };
+    this.#presence = new Presence(mailbox, ({ mark }) => mark === undefined || mark === owner().mark, time);
   }
 
   tick(): void {
-    if (this.#parts.isOnDuty()) this.#job.tick();
+    const { target, owner, isOnDuty } = this.#parts;
+    if (!this.#hasMoved && owner().mark !== "") this.#move.tick();
+    if (!isOnDuty()) return;
+    this.#job.tick();
+    if (target.stores[0] !== target.local) this.#presence.tick();
   }
 
   /** Sweeps behind those that were asked for earlier. @throws SlctError `no_store`, `overloaded`, `no_leader` */
@@ -83,12 +112,20 @@ export class Sweeper {
   /** Breaks off all sweeps. Await it before the store is closed. */
   async close(): Promise<void> {
     this.#stop.abort(new SlctError("no_leader", "This node stops, and has broken off the sweep."));
-    await Promise.all([this.#job.idle, this.#queue]);
+    await Promise.all([this.#job.idle, this.#move.idle, this.#presence.idle, this.#queue]);
+  }
+
+  /** Every node does this, because each one has got the values from its restore. */
+  async #moveRestored(): Promise<void> {
+    const { target, owner, logger } = this.#parts;
+    const count = await moveRestored({ ...target, owner: owner(), signal: this.#stop.signal });
+    this.#hasMoved = true;
+    if (count > 0) logger.info({ event: "values.taken", count }, "took over the restored large values");
   }
 
   async #sweepIfDue(): Promise<void> {
-    const { store, stampMs } = this.#parts;
-    const notes = await Promise.all(this.#folders().map((folder) => folder.readNote()));
+    const { target, store, stampMs } = this.#parts;
+    const notes = await Promise.all(target.stores.map((one) => this.#folderIn(one).readNote()));
     this.#sweptMs ??= Math.max(0, ...notes.map((note) => note?.sweptMs ?? 0));
     const isRecent = Math.abs(stampMs() - this.#sweptMs) < sweepMs;
     if (isRecent && !notes.some((note) => isSetBack(note, { index: store.appliedIndex }))) return;
@@ -98,14 +135,24 @@ export class Sweeper {
   }
 
   async #sweepNow(isDryRun: boolean): Promise<SweepOut> {
-    const { owner, stampMs, logger } = this.#parts;
-    this.#stop.signal.throwIfAborted();
+    const { target, backup, owner, stampMs, logger } = this.#parts;
+    const { signal } = this.#stop;
+    signal.throwIfAborted();
     if (owner().mark === "") throw new SlctError("no_leader", "This node is not ready. Try another node.");
     const begunMs = stampMs();
     const swept = await sweep({
-      folders: this.#folders(),
+      folders: await Promise.all(target.stores.map((store) => this.#sweptIn(store))),
+      // A backup that does not work may be that of another cluster of this ID.
+      copies: this.#rule().obstacle ? undefined : backup && ValuesFolder.ofCopies(backup.objects, owner(), signal),
+      hasAny: () => hasAnyValues(target.stores, signal),
       scan: () => this.#scan(),
       rule: () => this.#rule(),
+      takeOver: (key) => takeOver({ ...target, owner: owner(), signal }, key, isDryRun),
+      onCopiesError: (error) => {
+        signal.throwIfAborted();
+        const text = `cannot delete unneeded large values in the backup: ${withoutKeys((error as Error).message)}`;
+        logger.warn({ event: "sweep.failed" }, `the sweep ${text}`);
+      },
       isDryRun,
     });
     if (isDryRun) return swept;
@@ -118,24 +165,50 @@ export class Sweeper {
     return swept;
   }
 
-  #folders(): ValuesFolder[] {
-    const { target, owner } = this.#parts;
-    return target.stores.map((store) => new ValuesFolder(store, owner(), this.#stop.signal));
+  #folderIn(store: ObjectStore): ValuesFolder {
+    return ValuesFolder.ofValues(store, this.#parts.owner(), this.#stop.signal);
+  }
+
+  /** A backup in the same store has no copies. If the cluster no longer continues it, its values stay until it is removed. */
+  async #sweptIn(store: ObjectStore): Promise<SweptFolder> {
+    const { backup, owner } = this.#parts;
+    const { signal } = this.#stop;
+    const folder = this.#folderIn(store);
+    const prefix = `${owner().clusterId}/`;
+    const isContinued = async (name: string) => {
+      // Two URLs can name the same store.
+      const found = await backup?.objects.get(prefix + name, { signal }).catch(() => undefined);
+      return found !== undefined;
+    };
+    const isTarget = backup?.objects.url === store.url;
+    const newest = isTarget
+      ? undefined
+      : (await new BackupFolder({ store, prefix, keys: [], signal }).snapshots()).at(-1);
+    if (newest === undefined || (await isContinued(snapshotName(newest)))) return { folder, heldUpToMs: -Infinity };
+    return { folder, heldUpToMs: newest.timeMs + behindSnapshotMsMax };
   }
 
   async #scan(): Promise<Scanned> {
-    const { store, fresh, time } = this.#parts;
+    const { store, owner, fresh, time } = this.#parts;
     await fresh();
     const view = await store.readView();
     try {
-      return { index: view.index, named: await namedIn(view, time, this.#stop.signal) };
+      const own = owner();
+      const named = new Set<number>();
+      const foreign = new Map<number, Key>();
+      for await (const key of namedIn(view, time, this.#stop.signal)) {
+        named.add(idOf(key));
+        if (!isMadeBy(own, key)) foreign.set(idOf(key), key);
+      }
+      return { index: view.index, named, foreign };
     } finally {
       await view.close();
     }
   }
 
   #rule(): Rule {
-    const { target, backups, backupReachMs, stampMs } = this.#parts;
+    const { target, backups, backup, stampMs } = this.#parts;
+    const backupReachMs = backup && reachMsOf(backup);
     const all = backups();
     const working = all.find(({ isUploading, index }) => isUploading && index > 0);
     const rule = { nowMs: stampMs(), keepMs: Math.max(target.keepMs, backupReachMs ?? 0), lagMs: working?.lagMs ?? 0 };

@@ -6,11 +6,14 @@ import { SlctError } from "../../protocol/errors.js";
 import { keyText } from "../../protocol/large-values.js";
 import type { ValueStore } from "../node.js";
 import { newKey, objectName, withoutKeys, type Owner } from "./names.js";
+import { findValue } from "./sources.js";
 
 /** Where a cluster keeps its large values, and for how long. */
 export interface ValuesTarget {
   /** The first one gets new values. The others have older ones. */
   readonly stores: readonly [ObjectStore, ...ObjectStore[]];
+  /** The one of them that is in the data directory. A restore puts the values there. */
+  readonly local?: ObjectStore;
   /** A value is deleted when no record has named it for so long. */
   readonly keepMs: number;
 }
@@ -30,13 +33,8 @@ export function openValueStore({ stores, owner, nowMs }: ValueStoreParts): Value
       return keyText(key);
     },
     async get(key, signal) {
-      // No cluster has stored anything under such a name, and a store would refuse it.
-      if (/^\.\.?$/.test(key.cluster)) return undefined;
-      for (const store of stores) {
-        const found = await store.getStream(objectName(key), { signal }).catch(refuseForStore);
-        if (found !== undefined) return { bytes: found.bytes, chunks: refusingForStore(found.chunks) };
-      }
-      return undefined;
+      const found = await findValue(stores, { owner: owner(), key, signal }).catch(refuseForStore);
+      return found && { bytes: found.bytes, chunks: refusingForStore(found.chunks) };
     },
   };
 }

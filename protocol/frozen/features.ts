@@ -232,6 +232,11 @@ export const features = {
   },
   timedCloses: { since: 4, before: "refuse", fields: ["KeepFor"], refusal: "A close can have KeepFor" },
   listedLimits: { since: 4, before: "off", without: "`slct limit ls` does not list the limits of takes." },
+  valuesInBackups: {
+    since: 4,
+    before: "off",
+    without: "`slct backup FILE` writes the large values to a second file, `FILE.values`.",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

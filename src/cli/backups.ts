@@ -2,27 +2,48 @@
  * `slct backup` and `slct restore`. After an error, neither leaves a file behind.
  */
 import { statSync } from "node:fs";
-import { rm, writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { readContents, type Contents } from "../../cluster/backup-contents.js";
 import { move, syncDirectory } from "../../cluster/disk/directory.js";
-import {
-  checkUnused,
-  inspectArchive,
-  restoreNode,
-  type Inspected,
-  type NewNode,
-} from "../../cluster/snapshots/restore.js";
+import { withScratch } from "../../cluster/disk/scratch.js";
+import { checkUnused, restoreNode, type Inspected, type NewNode } from "../../cluster/snapshots/restore.js";
 import { rescue } from "../../cluster/rescue.js";
 import { SlctError } from "../../sdk/client.js";
-import { randomHex } from "../../sdk/client/request.js";
 import { ConfigError, parseConfig } from "../config.js";
 import { newEmbeddedNode } from "../embedded/new-node.js";
 import { flagOf, variableOf } from "../options.js";
-import { fetchArchive, isStoreUrl, verify, withArchive, type Moment, type Source } from "./continuous-backup.js";
-import { Unfinished, UsageError } from "./errors.js";
+import { remove } from "./backup-removal.js";
+import {
+  apartText,
+  certainLacks,
+  checkValues,
+  lacksText,
+  saveValues,
+  sourceOfDirectory,
+  sourceOfNodes,
+  sourceOfStores,
+  sourcesOfFile,
+  stageValues,
+  type Places,
+} from "./backup-values.js";
+import {
+  fetchArchive,
+  isStoreUrl,
+  lackAdvice,
+  outsideOf,
+  outsideText,
+  placesOf,
+  verify,
+  withArchive,
+  type Moment,
+  type Source,
+} from "./continuous-backup.js";
+import { exits, Unfinished, UsageError } from "./errors.js";
 import { readSettings } from "./init.js";
 import type { Invocation } from "./invocation.js";
 import type { Output } from "./output.js";
+import { optionsText, type NewSettings } from "./restored-options.js";
 import type { Shell } from "./shell.js";
 
 const downloadsMax = 3;
@@ -30,20 +51,39 @@ const downloadsMax = 3;
 const firstByteMs = 60_000;
 const rescueHint = "To rescue all that a node has, stop it and run: slct backup --data-dir DIR FILE";
 
-export async function backUp(shell: Shell, file: string, stale?: boolean): Promise<void> {
+interface Saving {
+  readonly stale?: boolean | undefined;
+  readonly withoutValues?: boolean | undefined;
+}
+
+export async function backUp(shell: Shell, file: string, { stale, withoutValues }: Saving): Promise<void> {
   if (/^s3:\/\//.test(file))
     throw new UsageError(
       "this command saves to a file",
       "For a continuous backup, start the nodes with --backup-to URL",
     );
-  const { archive, summary } = await save(file, (partial) => download(shell, partial, stale));
+  const places = () => ({ inside: [], outside: sourceOfNodes(shell.requester.transport), signal: shell.signal });
+  const write = (partial: string) => download(shell, partial, stale);
+  const { archive, summary, notes } = await save(file, write, withoutValues ? undefined : places);
   await shell.out.done(summary, file, described(archive));
+  shell.out.warn(notes);
   if (stale) shell.out.warn(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
 }
 
 /** `slct backup --data-dir`: needs no running node. */
-export async function backUpDirectory(out: Output, file: string, dataDir: string): Promise<void> {
-  const { archive, summary, made } = await save(file, (partial) => rescue({ dataDir, file: partial }));
+export async function backUpDirectory(
+  out: Output,
+  { env, stop }: Invocation,
+  file: string,
+  { dataDir, withoutValues }: Saving & { readonly dataDir: string },
+): Promise<void> {
+  const places = (contents: Contents) => ({
+    inside: [sourceOfDirectory(dataDir, contents)],
+    outside: sourceOfStores([], contents, env),
+    signal: stop.signal,
+  });
+  const write = (partial: string) => rescue({ dataDir, file: partial });
+  const { archive, summary, made, notes } = await save(file, write, withoutValues ? undefined : places);
   const { nodeId, term, index, unconfirmed } = made;
   await out.done({ ...summary, Term: term, Unconfirmed: unconfirmed }, file, described(archive));
   const lines = [
@@ -52,23 +92,29 @@ export async function backUpDirectory(out: Output, file: string, dataDir: string
       `(${unconfirmed} entries were not known to be committed).`,
     `Next, with a new cluster ID: slct restore --from ${file}`,
   ];
-  out.warn(`${lines.join("\n")}\n`);
+  out.warn(`${notes}${lines.join("\n")}\n`);
 }
 
 /** Replaces `file` only by an archive that is complete and valid. */
-async function save<T>(file: string, write: (partial: string) => Promise<T>) {
+async function save<T>(
+  file: string,
+  write: (partial: string) => Promise<T>,
+  placesOfValues: ((contents: Contents, made: T) => Places) | undefined,
+) {
   if (file === "-" || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
     throw new UsageError(`${file} is not a file`, "For example: slct backup prod.slctarc");
-  const partial = `${file}.${randomHex(4)}.partial`;
-  try {
+  return withScratch(dirname(file), async (dir) => {
+    const partial = join(dir, "backup.partial");
     const made = await write(partial);
-    const archive = { ...(await inspectArchive(partial)), file };
+    const contents = await readContents(partial);
+    const values = placesOfValues && (await saveValues(contents, placesOfValues(contents, made), file));
     await move(partial, file);
     await syncDirectory(dirname(file));
-    return { made, archive, summary: { File: file, Index: archive.header.index, Records: archive.trailer.records } };
-  } finally {
-    await rm(partial, { force: true });
-  }
+    const summary = { File: file, Index: contents.header.index, Records: contents.trailer.records };
+    const advice = `${file} has all else. A restore also looks for these values in the store of --values-to`;
+    const notes = values ? apartText(contents, values, file) + lacksText(values, advice) : "";
+    return { made, archive: { ...contents, file }, summary, notes };
+  });
 }
 
 async function download({ out, requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
@@ -90,18 +136,37 @@ async function download({ out, requester, signal }: Shell, file: string, stale?:
   throw new SlctError("unreachable", `the connection broke ${downloadsMax} times during the backup`);
 }
 
+/** The flags of the commands that read a backup. */
+interface Reading extends Moment {
+  readonly settings?: string | undefined;
+  readonly valuesTo?: string | undefined;
+}
+
 /** `slct backup verify` and `slct restore --check`. */
-export async function check(
-  out: Output,
-  invocation: Invocation,
-  from: string,
-  moment: Moment,
-  settings?: string,
-): Promise<void> {
-  if (!isStoreUrl(from)) return out.write(`${described(await inspectArchive(fileOf(from, moment)))}\n`);
+export async function check(out: Output, invocation: Invocation, from: string, reading: Reading): Promise<void> {
+  const { settings, valuesTo, ...moment } = reading;
   const variables = variablesIn(settings);
   const fromCluster = moment.fromCluster ?? variables[variableOf("clusterId")];
-  invocation.exitCode = await verify(out, sourceOf(from, { ...moment, fromCluster }, variables, invocation));
+  const source = sourceOf(from, { ...moment, valuesTo, fromCluster }, variables, invocation);
+  if (isStoreUrl(from)) {
+    invocation.exitCode = await verify(out, source);
+    return;
+  }
+  const contents = await readContents(fileOf(from, moment));
+  const values = await checkValues(contents, await placesOfFile(source, contents));
+  await out.write(`${described(contents)}\n`);
+  out.warn(lacksText(values, lackAdvice) + outsideText(values.outside));
+  if (certainLacks(values).length > 0) invocation.exitCode = exits.data;
+}
+
+/** `slct backup remove`. The settings are those of the new cluster, so their cluster ID is not taken. */
+export function removeFrom(out: Output, invocation: Invocation, url: string, flags: Reading & { force?: true }) {
+  const { settings, force = false, ...reading } = flags;
+  return remove(out, sourceOf(url, reading, variablesIn(settings), invocation), force);
+}
+
+async function placesOfFile(source: Source, contents: Contents): Promise<Places> {
+  return { inside: await sourcesOfFile(contents.file), outside: outsideOf(source, contents), signal: source.signal };
 }
 
 function variablesIn(settings: string | undefined): Variables {
@@ -111,35 +176,37 @@ function variablesIn(settings: string | undefined): Variables {
 type Variables = Record<string, string>;
 type NodeFlags = Partial<Record<"dataDir" | "id" | "clusterId" | "members", string>>;
 
-interface Restore extends Moment, NodeFlags {
+interface Restore extends Reading, NodeFlags {
   readonly from: string;
   readonly to?: string;
   readonly embedded?: string;
   readonly check?: true;
-  readonly settings?: string;
 }
 
 export async function restore(out: Output, invocation: Invocation, options: Restore): Promise<void> {
-  const { from, to, embedded, check: isCheck, settings, at, index, fromCluster, backupKeyFile, ...flags } = options;
+  const { from, to, embedded, check: isCheck, settings, valuesTo, ...rest } = options;
+  const { at, index, fromCluster, backupKeyFile, ...flags } = rest;
   const moment = { at, index, fromCluster, backupKeyFile };
   const file = isStoreUrl(from) ? undefined : fileOf(from, { ...moment, to });
-  if (isCheck) return check(out, invocation, from, moment, settings);
+  if (isCheck) return check(out, invocation, from, { ...moment, settings, valuesTo });
   const variables = variablesIn(settings);
-  const source = sourceOf(from, moment, variables, invocation);
+  const source = sourceOf(from, { ...moment, valuesTo }, variables, invocation);
   if (to !== undefined) return restoreFile(out, source, to);
   if ((file ?? settings ?? embedded) === undefined && Object.keys(flags).length === 0)
     throw new UsageError("say where the restore goes", "Add --to FILE, --settings FILE, or --embedded DIR");
   const node = embedded === undefined ? newNodeOf(flags, variables) : newEmbeddedNode(embedded);
+  const target = { node, variables, isEmbedded: embedded !== undefined };
   await checkUnused(node.dataDir);
-  if (file !== undefined) await restoreDirectory(await inspectArchive(file), from, node);
-  else
-    await withArchive({ ...source, newClusterId: node.clusterId }, (archive, { url }) =>
-      restoreDirectory(archive, url, node),
+  if (file === undefined)
+    return withArchive({ ...source, newClusterId: node.clusterId }, (contents, fetched) =>
+      restoreDirectory(contents, fetched.folder.url, placesOf(source, fetched, contents), target),
     );
+  const contents = await readContents(file);
+  await restoreDirectory(contents, from, await placesOfFile(source, contents), target);
 }
 
-function sourceOf(url: string, moment: Moment, variables: Variables, { env, stop }: Invocation): Source {
-  return { ...moment, url, env: { ...env, ...variables }, signal: stop.signal };
+function sourceOf(url: string, flags: Reading, variables: Variables, { env, stop }: Invocation): Source {
+  return { ...flags, url, env: { ...env, ...variables }, signal: stop.signal };
 }
 
 /** @param urlFlags the flags that only a URL takes @throws UsageError */
@@ -166,14 +233,31 @@ function newNodeOf(flags: NodeFlags, variables: Variables): NewNode {
 }
 
 async function restoreFile(out: Output, source: Source, file: string): Promise<void> {
-  const { archive, summary } = await save(file, (partial) => fetchArchive(source, partial));
+  const write = (partial: string) => fetchArchive(source, partial);
+  const { archive, summary, notes } = await save(file, write, (contents, fetched) =>
+    placesOf(source, fetched, contents),
+  );
   await out.done(summary, file, described(archive));
+  out.warn(notes);
 }
 
-async function restoreDirectory(archive: Inspected, name: string, node: NewNode): Promise<void> {
+/** Restores also if values are missing, because all other runs can continue. */
+export async function restoreWithValues(contents: Contents, places: Places, node: NewNode): Promise<void> {
+  await restoreNode(contents, node, async () => {
+    process.stderr.write(lacksText(await stageValues(contents, places, node.dataDir), lackAdvice));
+  });
+}
+
+async function restoreDirectory(
+  archive: Contents,
+  name: string,
+  places: Places,
+  { node, ...settings }: NewSettings & { readonly node: NewNode },
+): Promise<void> {
   process.stdout.write(`${described({ ...archive, file: name })}\n`);
-  await restoreNode(archive, node);
+  await restoreWithValues(archive, places, node);
   process.stdout.write(`${node.dataDir}: node ${node.id} of cluster ${node.clusterId}\n`);
+  process.stderr.write(optionsText(archive, settings));
   if (name !== archive.file && node.members.length > 1)
     process.stderr.write(`The other nodes need the same records. Restore them with --index ${archive.header.index}\n`);
   if (process.geteuid?.() === 0 && statSync(node.dataDir).uid === 0)

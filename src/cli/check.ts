@@ -19,6 +19,7 @@ import type { ValuesTarget } from "../../cluster/values/value-store.js";
 import type { ObjectStore } from "../../objects/store.js";
 import { parseConfig } from "../config.js";
 import { readCertificate, readPeerKeys, readTokens, type Reader } from "../files.js";
+import { withMountChecks } from "../mounted-folders.js";
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
@@ -50,10 +51,8 @@ export async function check(
   signal: AbortSignal,
 ): Promise<number> {
   const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
-  const { node, api, backup, largeValues, warnings } = parseConfig({
-    argv,
-    env: { ...storeVariables(), ...file.variables },
-  });
+  const config = parseConfig({ argv, env: { ...storeVariables(), ...file.variables } });
+  const { node, api, backup, largeValues, warnings } = withMountChecks(config, false);
   const { tokensFile, tls } = api;
   const { peerKeyFile, members, id } = node;
   const doubts = [

@@ -2,18 +2,22 @@
  * Reads a continuous backup for `slct restore --from URL` and `slct backup verify URL`. Neither needs a cluster.
  */
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { readContents, type Contents } from "../../cluster/backup-contents.js";
 import { pointText } from "../../cluster/backup/download.js";
-import { findBackup } from "../../cluster/backup/find.js";
+import { findBackup, type Search } from "../../cluster/backup/find.js";
+import type { BackupFolder } from "../../cluster/backup/folder.js";
+import { withScratch } from "../../cluster/disk/scratch.js";
 import { StorageError } from "../../cluster/disk/storage-error.js";
 import { restoreToPoint, type Restored } from "../../cluster/point-in-time.js";
-import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.js";
 import { openObjectStore } from "../../objects/open.js";
+import { countText } from "../../protocol/phrase.js";
 import { readBackupKeys } from "../backup-keys.js";
 import { ConfigError } from "../config.js";
 import { variableOf } from "../options.js";
+import { checkValues, lacksOut, lacksText, sourceOfStores, sourcesOfFolder, type Places } from "./backup-values.js";
 import { exits, noteOf, Stopped, UsageError } from "./errors.js";
 import type { Output } from "./output.js";
 
@@ -28,6 +32,8 @@ export interface Moment {
 
 export interface Source extends Moment {
   readonly url: string;
+  /** A store with the large values that the backup lacks. */
+  readonly valuesTo?: string | undefined;
   /** Has the credentials of the store, and perhaps the name of the key file. */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
@@ -36,27 +42,36 @@ export interface Source extends Moment {
 }
 
 export interface Fetched extends Restored {
-  /** The folder of the cluster. */
-  readonly url: string;
+  readonly folder: BackupFolder;
   /** Objects that were missing or damaged, and that the restore did not need. */
   readonly damage: readonly string[];
 }
+
+export const lackAdvice = "These runs cannot continue or be read. If a store has the values, name it: --values-to URL";
 
 /** A file may have such a name too. */
 export function isStoreUrl(text: string): boolean {
   return /^(file:|s3:|[a-z][a-z0-9]+:\/\/)/i.test(text) && !existsSync(text);
 }
 
+export function searchOf({ url, env, backupKeyFile, fromCluster, signal }: Source): Search {
+  const keys = readKeys(backupKeyFile ?? (env[variableOf("backupKeyFile")] || undefined));
+  return { store: openObjectStore(url, env), keys, clusterId: fromCluster, signal };
+}
+
+/** Where the large values of a backup may be, if it lacks them. */
+export function outsideOf({ valuesTo, env }: Source, contents: Contents): Places["outside"] {
+  return sourceOfStores([valuesTo, env[variableOf("valuesTo")]], contents, env);
+}
+
+export function placesOf(source: Source, { folder }: Fetched, contents: Contents): Places {
+  return { inside: sourcesOfFolder(folder, contents), outside: outsideOf(source, contents), signal: source.signal };
+}
+
 /** Writes the records of that moment to `file`, as an ordinary backup. It needs a directory beside the file meanwhile. */
 export async function fetchArchive(source: Source, file: string): Promise<Fetched> {
-  const { url, env, at = Infinity, index = Infinity, fromCluster } = source;
-  const keys = readKeys(source.backupKeyFile ?? (env[variableOf("backupKeyFile")] || undefined));
-  const folder = await findBackup({
-    store: openObjectStore(url, env),
-    keys,
-    clusterId: fromCluster,
-    signal: source.signal,
-  });
+  const { at = Infinity, index = Infinity } = source;
+  const folder = await findBackup(searchOf(source));
   if (folder.clusterId !== undefined && folder.clusterId === source.newClusterId)
     throw new ConfigError([
       `the backup is of cluster ${folder.clusterId}: give the new cluster another SLCT_CLUSTER_ID`,
@@ -66,54 +81,66 @@ export async function fetchArchive(source: Source, file: string): Promise<Fetche
     damage.push(message);
     process.stderr.write(noteOf(`warning: ${message}`));
   };
-  const workDir = await temporaryDirectory(`${file}.`);
+  const workDir = `${file}.records`;
   try {
+    await mkdir(workDir);
     const restored = await restoreToPoint({ folder, until: { index, timeMs: at }, workDir, file, onDamage });
     if (restored.isAtEnd && at < Infinity)
       process.stderr.write(noteOf(`the backup ends before that time, at ${pointText(restored.reached)}`));
-    return { ...restored, url: folder.url, damage };
+    return { ...restored, folder, damage };
   } catch (error) {
     const isOfDisk = error instanceof StorageError ? error.kind === "io" : "syscall" in (error as Error);
-    throw isOfDisk ? withoutRoom(dirname(file), error) : error;
+    throw isOfDisk ? withoutRoom(dirname(dirname(file)), error) : error;
   } finally {
     await rm(workDir, { recursive: true, force: true });
   }
 }
 
 /** Gives `use` that moment as an archive in a temporary file, which is removed afterwards. */
-export async function withArchive<T>(
-  source: Source,
-  use: (archive: Inspected, fetched: Fetched) => Promise<T>,
-): Promise<T> {
-  const dir = await temporaryDirectory(join(tmpdir(), "slct-restore-"));
-  try {
+export function withArchive<T>(source: Source, use: (contents: Contents, fetched: Fetched) => Promise<T>): Promise<T> {
+  return withScratch(tmpdir(), async (dir) => {
     const file = join(dir, "backup.slctarc");
     const fetched = await fetchArchive(source, file);
-    return await use(await inspectArchive(file), fetched);
-  } finally {
-    await rm(dir, { recursive: true, force: true });
-  }
+    return use(await readContents(file), fetched);
+  }).catch((error: unknown) => {
+    throw (error as NodeJS.ErrnoException).syscall === "mkdtemp" ? withoutRoom(tmpdir(), error) : error;
+  });
 }
 
-/** Restores into a temporary directory, and says what it got. @returns the exit code */
+/** Restores into a temporary directory, reads all large values, and says what it got. @returns the exit code */
 export function verify(out: Output, source: Source): Promise<number> {
-  return withArchive(source, async ({ header, trailer }, { url, reached, earliest, entries, damage }) => {
+  return withArchive(source, async (contents, fetched) => {
+    const { header, trailer, settings } = contents;
+    const { folder, reached, earliest, entries, damage } = fetched;
+    const places = placesOf(source, fetched, contents);
+    // Nodes that store this option also copy their values, so their backup must not depend on the store.
+    const mustBeWhole = settings.valuesTo !== undefined;
+    const values = await checkValues(contents, mustBeWhole ? { ...places, outside: undefined } : places);
+    const MissingValues = lacksOut(values);
     const summary = {
-      ...{ URL: url, Cluster: header.clusterId, Index: reached.index, At: reached.timeMs },
+      ...{ URL: folder.url, Cluster: header.clusterId, Index: reached.index, At: reached.timeMs },
       ...{ Records: trailer.records, Hash: trailer.hash, Entries: entries, Earliest: earliest.timeMs, Damage: damage },
+      Values: values.found,
+      MissingValues,
     };
+    const verdict = MissingValues.length === 0 ? "works" : `lacks ${countText(MissingValues.length, "large value")}`;
     const sentence =
-      `A restore of ${url} works. It reaches ${pointText(reached)} and has ${trailer.records} records, from a ` +
-      `snapshot and ${entries} entries. The oldest snapshot is of ${pointText(earliest)}.`;
-    await out.done(summary, url, sentence);
-    return damage.length === 0 ? 0 : exits.data;
+      `A restore of ${folder.url} ${verdict}. It reaches ${pointText(reached)} and has ${trailer.records} records, ` +
+      `from a snapshot and ${entries} entries. The oldest snapshot is of ${pointText(earliest)}.` +
+      (values.found === 0 ? "" : ` It has ${countText(values.found, "large value")}.`);
+    await out.done(summary, folder.url, sentence);
+    const repair =
+      "If the cluster still has a missing value, its leader copies it with the next snapshot, or after a restart";
+    out.warn(lacksText(values, mustBeWhole ? repair : lackAdvice) + outsideText(values.outside));
+    return damage.length === 0 && MissingValues.length === 0 ? 0 : exits.data;
   });
 }
 
-function temporaryDirectory(prefix: string): Promise<string> {
-  return mkdtemp(prefix).catch((error: unknown) => {
-    throw withoutRoom(dirname(prefix), error);
-  });
+export function outsideText(count: number): string {
+  if (count === 0) return "";
+  return noteOf(
+    `warning: the backup does not contain ${countText(count, "large value")}, so it needs the store of --values-to`,
+  );
 }
 
 /** The advice of a StorageError is for a node. */

@@ -5,7 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { ownValuesName } from "../../cluster/disk/directory.js";
+import { handOverName, ownValuesName } from "../../cluster/disk/directory.js";
 import { checkFinished, identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
 import { hasAddress } from "../../cluster/members/start-check.js";
 import { SlctError } from "../../sdk/values/errors.js";
@@ -19,7 +19,7 @@ export const fileNames = {
   log: "node.log",
   values: ownValuesName,
   /** `slct init --from` writes it. */
-  handOver: "moved-to-cluster",
+  handOver: handOverName,
 } as const;
 
 /** The first name that `slct init` gives, so that the folder fits into a cluster later. */

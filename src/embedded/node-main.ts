@@ -12,7 +12,6 @@ import { StorageError } from "../../cluster/disk/storage-error.js";
 import { closedLinks } from "../../cluster/links.js";
 import { freePorts, isFree } from "../cli/local/free-ports.js";
 import { newToken } from "../cli/token.js";
-import type { Embedding } from "../program.js";
 import { idleSignals } from "../signals.js";
 import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
 import { saltVariable } from "./fingerprint.js";
@@ -63,7 +62,7 @@ async function run(): Promise<void> {
     ...["--id", nodeId, "--cluster-id", endpoint.clusterId, "--data-dir", dir],
     ...["--port", String(endpoint.port), "--tokens-file", join(dir, fileNames.tokens), "--drain-ms", "0"],
   );
-  const values = placeValues(endpoint.settings);
+  placeValues(endpoint.settings);
   setInterval(() => {
     watchFolder(endpoint);
     if (!existsSync(main)) users.onUninstalled();
@@ -71,7 +70,6 @@ async function run(): Promise<void> {
   const { runProgram } = await import("../program.js");
   // With only one token the lines of changes tell nothing, and they would push all others out of the log.
   const stop = await runProgram({
-    ...values,
     openLinks: noLinks,
     audits: false,
     onStopping: () => users.onStopping(),
@@ -84,15 +82,8 @@ async function run(): Promise<void> {
 }
 
 /** Large values go into the folder, unless the program names a store. Those that are in the folder stay readable. */
-function placeValues(settings: Settings): Pick<Embedding, "olderValues" | "valuesWarning"> {
-  const own = `file:${join(dir, fileNames.values)}`;
-  const { SLCT_VALUES_TO: named = "", SLCT_BACKUP_TO: backup = "" } = settings;
-  if (named !== "" && named !== own) return { olderValues: own };
-  process.env["SLCT_VALUES_TO"] = own;
-  const valuesWarning =
-    `the backup lacks large values, which are only in ${join(dir, fileNames.values)}. ` +
-    "Give embed the option valuesTo, for example with the URL of backupTo";
-  return backup === "" ? {} : { valuesWarning };
+function placeValues({ SLCT_VALUES_TO: named = "" }: Settings): void {
+  if (named === "") process.env["SLCT_VALUES_TO"] = `file:${join(dir, fileNames.values)}`;
 }
 
 /** Writes the files of an embedded folder. From then on, programs wait for this node and start no other. */

@@ -22,7 +22,8 @@ const toldEvents: readonly unknown[] = [
   "alarm",
   "backup.unfinished",
   "backup.vanished",
-  "values.unsaved",
+  "backup.others",
+  "options.absent",
   "values.failed",
 ];
 
@@ -44,6 +45,7 @@ export class Users {
   readonly #connections = new Set<Socket>();
   /** The text of each alarm that is raised. */
   readonly #alarms = new Map<string, string>();
+  readonly #early: string[] = [];
   /** Undefined until the node serves. */
   #stop: ((reason: string) => void) | undefined;
   #isStopping = false;
@@ -83,7 +85,8 @@ export class Users {
   onLog({ event, alarm = "" }: Parameters<LogListener>[0], text: string): void {
     if (event === "alarm") this.#alarms.set(alarm, text);
     if (event === "alarm over") this.#alarms.delete(alarm);
-    // Programs that come before the node serves get the alarms with their admission.
+    // Programs that come before the node serves get the alarms with their admission, and also the warnings of the start.
+    if (this.#stop === undefined && event !== "alarm" && toldEvents.includes(event)) this.#early.push(text);
     if (this.#stop === undefined || !toldEvents.includes(event)) return;
     for (const socket of this.#connections) send(socket, { kind: "warning", text });
   }
@@ -119,7 +122,7 @@ export class Users {
   #admit(socket: Socket, { role, replaces }: User): void {
     if (this.#stop === undefined || this.#isStopping) return;
     if (role === "other" && replaces) return this.#end("a program asks for other options, files or code", [socket]);
-    for (const text of this.#alarms.values()) send(socket, { kind: "warning", text });
+    for (const text of [...this.#alarms.values(), ...this.#early.splice(0)]) send(socket, { kind: "warning", text });
     const isKept = role === "guest" && [...this.#users.values()].some((user) => user.role === "owner");
     send(socket, { kind: "serving", isAsked: role === "owner", ...(isKept && { isKept }) });
   }

@@ -45,7 +45,7 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
 };
 const outsideOfCluster = [
   within("raft", "select"),
-  /^(cluster\/codec|objects\/store)\.ts$/,
+  /^(cluster\/codec|objects\/(store|transfer))\.ts$/,
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue|ipaddr\.js)$/,
 ];

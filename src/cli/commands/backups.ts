@@ -7,8 +7,11 @@ import { exits, UsageError } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, outputOf } from "../shell.js";
 
+/** JavaScript takes a date alone for UTC, and one with a time for local. */
+const localInstant = (text: string) => instant(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00` : text);
+
 const at = () =>
-  new Option("--at <time>", "with a URL: stop at this time, such as 2027-01-01T12:00Z").argParser(instant);
+  new Option("--at <time>", "with a URL: stop at this time, such as 2027-01-01T12:00Z").argParser(localInstant);
 const index = () =>
   new Option("--index <n>", "with a URL: stop at this entry of the log")
     .argParser(whole(1, Number.MAX_SAFE_INTEGER))
@@ -16,30 +19,46 @@ const index = () =>
 const fromCluster = () =>
   new Option("--from-cluster <id>", "with a URL: the ID of the cluster, if several back up to that URL");
 const keyFile = () => new Option("--backup-key-file <file>", "with a URL: the keys of an encrypted backup");
+const valuesTo = () =>
+  new Option("--values-to <url>", "the store in which the old cluster has its large values, if the backup lacks them");
 
 export function addBackup(program: Command): void {
   program
     .command("backup")
-    .usage("[options] <file> | verify <url>")
-    .description("save all records to a file, or test a backup with `backup verify URL`")
-    .argument("<file>", "where to save them. The file appears only when it is complete and checked")
-    .argument("[url]", "after `verify`: a continuous backup or a file, which the command restores as a test")
+    .usage("[options] <file> | verify <url> | remove <url>")
+    .description(
+      "save all data to a file, test a backup with `backup verify URL`, or delete one with `backup remove URL`",
+    )
+    .argument(
+      "<file>",
+      "where to save the records and large values. The file appears only when it is complete and checked",
+    )
+    .argument(
+      "[url]",
+      "after `verify`: a continuous backup or a file, which the command restores as a test. " +
+        "After `remove`: the URL at which the dead cluster of --from-cluster has its backup",
+    )
     .option("--stale", "save the records of one node, even without a leader. They may be out of date")
     .option("--data-dir <dir>", "rescue a cluster that lost its majority: read the whole log of this stopped node")
+    .option("--without-values", "save only the records. A restore then needs the store of the large values")
     .addOption(at())
     .addOption(index())
     .addOption(fromCluster())
     .addOption(keyFile())
+    .addOption(valuesTo())
     .option("--settings <file>", "with a URL: the slct.env of a node, with its cluster ID, credentials and keys")
-    .action(async (file, url, { stale, dataDir, settings, ...moment }, command) => {
-      const { backUp, backUpDirectory, check } = await import("../backups.js");
-      // `verify` is no subcommand, because `slct backup verify` saves a file of that name.
-      if (url !== undefined && file === "verify")
-        return check(outputOf(command), invocationOf(command), url, moment, settings);
-      if (url !== undefined || settings !== undefined || Object.keys(moment).length > 0)
+    .option("--force", "after `remove`: also if no restored cluster has a backup at that URL")
+    .action(async (file, url, { stale, dataDir, withoutValues, ...flags }, command) => {
+      const { backUp, backUpDirectory, check, removeFrom } = await import("../backups.js");
+      const out = outputOf(command);
+      const invocation = invocationOf(command);
+      // These are no subcommands, because `slct backup verify` saves a file of that name.
+      if (url !== undefined && file === "remove") return removeFrom(out, invocation, url, flags);
+      if (url !== undefined && file === "verify" && !flags.force) return check(out, invocation, url, flags);
+      if (url !== undefined || Object.keys(flags).length > 0)
         throw new UsageError("give one file to save to", "Or test a backup: slct backup verify URL");
-      if (dataDir !== undefined) return backUpDirectory(outputOf(command), file, dataDir);
-      return act<[unknown]>((shell) => backUp(shell, file, stale))(command);
+      if (dataDir !== undefined) return backUpDirectory(out, invocation, file, { dataDir, withoutValues });
+      return act<[unknown]>((shell) => backUp(shell, file, { stale, withoutValues }))(command);
     });
 }
 
@@ -52,6 +71,7 @@ export function addRestore(program: Command): void {
     .addOption(index())
     .addOption(fromCluster())
     .addOption(keyFile())
+    .addOption(valuesTo())
     .option("--check", "only read the backup, and print its contents")
     .addOption(
       new Option("--to <file>", "with a URL: write a file as `slct backup` does, and no data directory").conflicts([

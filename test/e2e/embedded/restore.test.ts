@@ -33,8 +33,8 @@ test("a backup is restored into a new embedded folder, which keeps its own clust
 
   await second.close();
   writeFileSync(join(node.dataDir, unfinishedName), "");
-  await expect(embedded({ dir: node.dataDir })).rejects.toThrow("has not finished. Delete all that is in it");
-  await expect(restoreNode(await inspectArchive(file), node)).rejects.toThrow("has not finished");
+  await expect(embedded({ dir: node.dataDir })).rejects.toThrow("has not finished. Repeat the restore");
+  await expect(restoreNode(await inspectArchive(file), node)).rejects.toThrow("is not empty");
 });
 
 test("close uploads the end of the continuous backup", async () => {

@@ -79,16 +79,15 @@ test("a restore of the oldest moment of the backup has its values, after their r
   expect(await inputOf((await embedded({ dir: restored, valuesTo: url })).client, "job/a")).toBe(true);
 });
 
-test("values in the folder: the backup lacks them, a store does not hide them, and a cluster needs them", async () => {
+test("values in the folder: the backup has them, a store does not hide them, and a cluster needs them", async () => {
   const { project, dir } = newProject();
-  const warnings: string[] = [];
-  const listener = ({ message }: Error) => warnings.push(message);
-  process.on("warning", listener);
-  onTestFinished(() => void process.off("warning", listener));
   const first = await embedded({ dir, backupTo: `file:${project}/backup` });
   await first.client.start("job", large("a"), { id: "a" });
-  await waitFor("the warning", () => warnings.some((text) => /the backup lacks large values.*valuesTo/.test(text)));
   await first.close();
+  const restored = join(project, "restored");
+  const restore = await slct(dir, ["restore", "--from", `file:${project}/backup`, "--embedded", restored]);
+  expect([restore.code, restore.err]).toEqual([0, expect.stringContaining(`backupTo file:${project}/backup`)]);
+  expect(await inputOf((await embedded({ dir: restored, backupTo: "" })).client, "job/a")).toBe(true);
 
   const init = (...flags: string[]) =>
     slct(dir, ["init", "10.0.0.1", "10.0.0.2", "--from", dir, "--out", join(project, "prod"), ...flags]);

@@ -1,0 +1,38 @@
+/**
+ * Reads a backup file for what its records need from outside: large values, and the options that protect the data.
+ */
+import { keys } from "../select/keys.js";
+import type { Meta, Settings } from "../select/types.js";
+import { seedOf } from "./members/cluster-mark.js";
+import { inspectArchive, type Inspected } from "./snapshots/restore.js";
+import { decodeRecord } from "./store/record.js";
+import { makerOf, ownerText, type Owner } from "./values/names.js";
+import { References, type Need } from "./values/references.js";
+
+export interface Contents extends Inspected {
+  readonly owner: Owner;
+  readonly settings: Partial<Settings>;
+  readonly needs: readonly Need[];
+}
+
+/** @throws as {@link inspectArchive} */
+export async function readContents(file: string): Promise<Contents> {
+  const references = new References();
+  let meta: Meta | undefined;
+  const archive = await inspectArchive(file, (name, stored) => {
+    if (name === keys.meta) meta = decodeRecord(stored) as Meta;
+    else references.add(name, stored);
+  });
+  const owner = { clusterId: archive.header.clusterId, mark: seedOf({ get: () => meta }) };
+  return { ...archive, owner, settings: meta?.settings ?? {}, needs: references.needs };
+}
+
+/** The clusters from which these records were restored, each as its `ownerText`. */
+export function ancestorsOf({ restoredFrom }: Partial<Settings>): string[] {
+  return restoredFrom?.split(" ") ?? [];
+}
+
+/** False for a key in encoded data that neither this cluster nor an ancestor has made: it is most likely quoted text. */
+export function isCertain({ key, isEncoded }: Need, { owner, settings }: Contents): boolean {
+  return !isEncoded || [ownerText(owner), ...ancestorsOf(settings)].includes(ownerText(makerOf(key)));
+}

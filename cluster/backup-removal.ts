@@ -1,0 +1,252 @@
+/**
+ * Removes the continuous backup of a cluster that no longer runs, and its large values.
+ *
+ * A stopped cluster cannot be told from a dead one. It uploads a new backup when it returns, but its values would be lost.
+ * So they go only if a restored cluster has taken its place, and each one stays as long as another backup needs it.
+ */
+import type { ObjectStore } from "../objects/store.js";
+import type { Key } from "../protocol/large-values.js";
+import { keys } from "../select/keys.js";
+import type { Meta, Settings } from "../select/types.js";
+import { ancestorsOf } from "./backup-contents.js";
+import { ahead, forEachAhead } from "./backup/ahead.js";
+import { readSnapshot } from "./backup/download.js";
+import { BackupError, ignoreBackupError } from "./backup/errors.js";
+import { findAll, findBackup, type Found, type Search } from "./backup/find.js";
+import { BackupFolder } from "./backup/folder.js";
+import { anchorName, backupPrefixes, type SnapshotId } from "./backup/names.js";
+import { isAnswered, questionName } from "./backup/presence.js";
+import { deleteAll } from "./backup/retention.js";
+import { decodeRecord } from "./store/record.js";
+import { listCopies } from "./values/copies.js";
+import { idOf, keyAt, makerOf, ownerAt, ownerText, takenPrefixOf, valuesPrefixOf, type Owner } from "./values/names.js";
+import { keysOfEntry, keysOfRecord } from "./values/scan.js";
+
+export interface Removal extends Search {
+  readonly clusterId: string;
+  /** Removes also the only backup at the URL, and the values of a cluster that nobody has restored. */
+  readonly isForced: boolean;
+  /** The `--values-to` of the cluster. Absent: that of its backup. */
+  readonly valuesTo?: string | undefined;
+  readonly open: (url: string) => ObjectStore;
+}
+
+export interface Removed {
+  /** Objects of the backup. */
+  readonly objects: number;
+  readonly values: number;
+  /** How many large values have stayed, by the reason. It completes "because …". */
+  readonly kept: ReadonlyMap<string, number>;
+}
+
+/** What the backup of a cluster says about its large values. */
+interface Survey {
+  readonly owner: Owner;
+  readonly settings: Partial<Settings>;
+  /** The IDs of the values that it names. */
+  readonly named: ReadonlySet<number>;
+  /** Those of them that are not in its own folder. */
+  readonly lacking: ReadonlySet<number>;
+  /** The clusters from which it was restored, or whose values it names. */
+  readonly sources: ReadonlySet<string>;
+}
+
+interface Others {
+  readonly surveys: readonly Survey[];
+  /** Why a backup could not be read. */
+  readonly doubt: string | undefined;
+}
+
+const objectsAtOnce = 16;
+
+/** @throws BackupError if it refuses, and has then deleted nothing; StoreError */
+export async function removeBackup(removal: Removal): Promise<Removed> {
+  const { store, clusterId, isForced, signal } = removal;
+  const folder = new BackupFolder({ ...removal, prefix: `${clusterId}/` });
+  const newest = (await folder.snapshots()).at(-1);
+  const settings = newest && (await settingsOf(folder, newest).catch(ignoreBackupError));
+  const places = await placesOfValues(removal, removal.valuesTo ?? settings?.valuesTo);
+  if (places.length === 0 && !(await hasObjects(store, `${clusterId}/`, signal))) await findBackup(removal);
+  const { mark } = folder;
+  const asked = places.map((place) => ({ store: place, key: valuesPrefixOf(clusterId) + questionName, signal }));
+  const [isWritten, ...areUsed] = await Promise.all([
+    isStillWritten(folder, newest),
+    ...asked.map((mailbox) => isAnswered(mailbox, { mark })),
+  ]);
+  const isUsed = areUsed.includes(true);
+  if (isWritten || (isUsed && newest === undefined))
+    throw new BackupError(`cluster ${clusterId} still runs, and uses ${folder.url}. Stop all its nodes first`);
+  const backups = (await findAll(removal)).filter((one) => one.clusterId !== clusterId);
+  if (backups.length === 0 && newest !== undefined && !isForced)
+    throw new BackupError(
+      `${folder.url} is the only backup at this URL. Restore it, and start the new cluster with this --backup-to. ` +
+        `If you do not need its data, or the new cluster backs up elsewhere, add --force`,
+    );
+  const hasValues = places.length > 0 || (await listCopies(folder).next()).done !== true;
+  const others = await surveyAll(hasValues ? backups : []);
+  if (!isForced) await checkCopies(folder, others);
+  const objects = await deleteObjects(folder);
+  const removed = { objects, values: 0, kept: new Map<string, number>() };
+  for (const place of places) await deleteValues(place, { removal, mark, others, isUsed }, removed);
+  for (const place of isUsed ? [] : [store, ...places]) await place.delete(`${clusterId}/${anchorName}`, { signal });
+  return removed;
+}
+
+/** The stores that have values of the cluster. */
+async function placesOfValues({ store, open, clusterId, signal }: Removal, valuesTo: string | undefined) {
+  const named = valuesTo ? [open(valuesTo)].filter(({ url }) => url !== store.url) : [];
+  const places: ObjectStore[] = [];
+  for (const place of [store, ...named])
+    if (await hasObjects(place, valuesPrefixOf(clusterId), signal)) places.push(place);
+  return places;
+}
+
+async function hasObjects(store: ObjectStore, prefix: string, signal: AbortSignal): Promise<boolean> {
+  return (await store.list(prefix, { signal })[Symbol.asyncIterator]().next()).done !== true;
+}
+
+/** A node of 0.4.0 answers no question, so this also watches the end of the log. */
+async function isStillWritten(folder: BackupFolder, newest: SnapshotId | undefined): Promise<boolean> {
+  const end = await folder.lastLog(newest?.index ?? 0);
+  if (await isAnswered(folder.mailbox, { mark: folder.mark })) return true;
+  return (await folder.lastLog(end?.last ?? newest?.index ?? 0)) !== undefined;
+}
+
+async function settingsOf(folder: BackupFolder, id: SnapshotId): Promise<Settings | undefined> {
+  for await (const part of readSnapshot(folder, id)) {
+    const [, meta] = (part.kind === "records" ? part.records : []).find(([name]) => name === keys.meta) ?? [];
+    if (meta !== undefined) return (decodeRecord(meta) as Meta).settings;
+  }
+  return undefined;
+}
+
+async function surveyAll(backups: readonly Found[]): Promise<Others> {
+  const surveys: Survey[] = [];
+  let doubt: string | undefined;
+  for (const { clusterId, folder } of backups) {
+    try {
+      surveys.push(await survey(clusterId, folder));
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      doubt = `the backup of cluster ${clusterId} may need them, and cannot be read: ${error.message}`;
+    }
+  }
+  return { surveys, doubt };
+}
+
+/** Inherited values are in the oldest snapshot. The newest one and the log behind it have those of the present. */
+async function survey(clusterId: string, folder: BackupFolder): Promise<Survey> {
+  const snapshots = await folder.snapshots();
+  const named = new Set<number>();
+  const sources = new Set<string>();
+  let settings: Partial<Settings> = {};
+  const note = (found: readonly Key[]) => {
+    for (const key of found) {
+      named.add(idOf(key));
+      sources.add(ownerText(makerOf(key)));
+    }
+  };
+  for (const id of new Set([...snapshots.slice(0, 1), ...snapshots.slice(-1)])) {
+    for await (const part of readSnapshot(folder, id)) {
+      for (const [name, stored] of part.kind === "records" ? part.records : []) {
+        if (name === keys.meta) settings = (decodeRecord(stored) as Meta).settings;
+        note(keysOfRecord(name, stored));
+      }
+    }
+  }
+  const log = folder.logBehind(snapshots.at(-1)?.index ?? 0);
+  for await (const { entries } of ahead(log, objectsAtOnce, (range) => folder.getLog(range)))
+    note(entries.flatMap(keysOfEntry));
+  const owner = { clusterId, mark: folder.mark ?? "" };
+  const lacking = new Set(named);
+  for await (const { key, isHead } of listCopies(folder)) if (isHead) lacking.delete(idOf(key));
+  for (const id of await takenBy(owner, folder.store, folder.mailbox.signal)) lacking.delete(id);
+  return { owner, settings, named, lacking, sources: new Set([...sources, ...ancestorsOf(settings)]) };
+}
+
+async function takenBy(owner: Owner, store: ObjectStore, signal: AbortSignal): Promise<Set<number>> {
+  const ids = new Set<number>();
+  for await (const { key: name } of store.list(takenPrefixOf(owner), { signal })) {
+    const key = keyAt(name);
+    if (key !== undefined) ids.add(idOf(key));
+  }
+  return ids;
+}
+
+/** A restored cluster needs a moment to upload its values. Until then they are only on its disks, and in this backup. */
+async function checkCopies(folder: BackupFolder, { surveys }: Others): Promise<void> {
+  const own = ownerText({ clusterId: folder.clusterId ?? "", mark: folder.mark ?? "" });
+  const heirs = surveys.filter(({ settings }) => ancestorsOf(settings).includes(own));
+  for await (const { key } of listCopies(folder)) {
+    const heir = heirs.find(({ lacking }) => lacking.has(idOf(key)));
+    if (heir === undefined) continue;
+    throw new BackupError(
+      `the backup of cluster ${heir.owner.clusterId} still lacks large values that ${folder.url} has. ` +
+        `Give its nodes --values-to, and wait until slct status shows that their backup is up to date`,
+    );
+  }
+}
+
+/** @returns their number */
+async function deleteObjects(folder: BackupFolder): Promise<number> {
+  let count = 0;
+  async function* namesBelow(prefix: string): AsyncGenerator<string> {
+    for await (const { name } of folder.list(prefix)) {
+      count++;
+      yield name;
+    }
+  }
+  for (const prefix of backupPrefixes) await deleteAll(folder, namesBelow(prefix));
+  return count;
+}
+
+interface Judged {
+  readonly removal: Removal;
+  /** Undefined if the backup is gone. */
+  readonly mark: string | undefined;
+  readonly others: Others;
+  /** A running cluster has answered in the folder of the values. */
+  readonly isUsed: boolean;
+}
+
+async function deleteValues(
+  place: ObjectStore,
+  judged: Judged,
+  removed: { values: number; kept: Map<string, number> },
+) {
+  const { clusterId, signal } = judged.removal;
+  const taken = new Map<Survey, ReadonlySet<number>>();
+  for (const other of judged.others.surveys) taken.set(other, await takenBy(other.owner, place, signal));
+  await forEachAhead(place.list(valuesPrefixOf(clusterId), { signal }), objectsAtOnce, async ({ key: name }) => {
+    const owner = ownerAt(name);
+    if (owner === undefined) return;
+    const key = keyAt(name);
+    const reason = reasonToKeep(owner, judged) ?? (key && reasonOfNeed(owner, idOf(key), taken));
+    if (reason === undefined) await place.delete(name, { signal });
+    if (key === undefined) return;
+    if (reason === undefined) removed.values++;
+    else removed.kept.set(reason, (removed.kept.get(reason) ?? 0) + 1);
+  });
+}
+
+/** Why all values of this owner stay. */
+function reasonToKeep(owner: Owner, { removal, mark, others, isUsed }: Judged): string | undefined {
+  const { clusterId, isForced } = removal;
+  if (isUsed) return `cluster ${clusterId} still runs, and uses them`;
+  if (mark !== undefined && ownerText(owner) !== ownerText({ clusterId, mark }))
+    return "they belong to another cluster of the same ID";
+  if (others.doubt !== undefined) return others.doubt;
+  if (isForced || others.surveys.some(({ sources }) => sources.has(ownerText(owner)))) return undefined;
+  return `no backup at this URL was restored from cluster ${clusterId}. If it will never run again, add --force`;
+}
+
+/** @param taken the values that each other cluster has taken over in the same store */
+function reasonOfNeed(owner: Owner, id: number, taken: ReadonlyMap<Survey, ReadonlySet<number>>): string | undefined {
+  for (const [other, ids] of taken) {
+    // A restore gives the new cluster its values. A cluster that 0.4.0 has restored reads them here until it has taken them.
+    const hasOwn = ids.has(id) || (ancestorsOf(other.settings).includes(ownerText(owner)) && !other.lacking.has(id));
+    if (other.named.has(id) && !hasOwn)
+      return `cluster ${other.owner.clusterId} or its backup needs them. Repeat this command after its next sweep`;
+  }
+  return undefined;
+}

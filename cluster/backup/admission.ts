@@ -1,0 +1,65 @@
+/**
+ * What a node checks before it first writes to its backup, besides the objects that are there (log-upload.ts).
+ */
+import type { Logger } from "pino";
+import type { NodeId } from "../../raft/types.js";
+import { Claim, type Place } from "./claim.js";
+import { BackupError } from "./errors.js";
+import { findAll } from "./find.js";
+import type { BackupFolder } from "./folder.js";
+
+export interface AdmissionParts {
+  readonly folder: BackupFolder;
+  readonly self: NodeId;
+  readonly mark: string;
+  /** Absent: the node has no data directory. */
+  readonly place: Place | undefined;
+  readonly isRestored: () => boolean;
+  /** The key file that the cluster had, if this node lacks the option. */
+  readonly lostKeyFile: () => string | undefined;
+  readonly logger: Pick<Logger, "warn">;
+  readonly signal: AbortSignal;
+}
+
+const clustersShownMax = 5;
+
+export class Admission {
+  readonly #parts: AdmissionParts;
+  readonly #claim: Claim | undefined;
+
+  constructor(parts: AdmissionParts) {
+    const { folder, self, mark, place } = parts;
+    this.#parts = parts;
+    this.#claim = place && new Claim(folder, { node: self, mark }, place);
+  }
+
+  /** @param isNew the folder has no backup yet @throws BackupError, StoreError */
+  async admit(isNew: boolean): Promise<void> {
+    const { folder, isRestored, lostKeyFile } = this.#parts;
+    const keyFile = folder.keyId === undefined ? lostKeyFile() : undefined;
+    if (keyFile !== undefined)
+      throw new BackupError(
+        `the backup of this data is encrypted, with the keys of ${keyFile}, and this node has none. ` +
+          `Give it --backup-key-file, or an empty one for a backup without encryption`,
+      );
+    await this.#claim?.make();
+    if (isNew && !isRestored()) await this.#warnOfOthers();
+  }
+
+  /** Clusters may share a URL, so this cannot be refused. But the data directory may also have been lost. */
+  async #warnOfOthers(): Promise<void> {
+    const { folder, logger, signal } = this.#parts;
+    const { store, clusterId } = folder;
+    // The credentials may allow only the folder of this cluster.
+    const found = await findAll({ store, keys: [], signal }).catch(() => []);
+    const others = found.map((one) => one.clusterId).filter((id) => id !== clusterId);
+    if (others.length === 0) return;
+    const names = others.slice(0, clustersShownMax).join(", ") + (others.length > clustersShownMax ? ", …" : "");
+    logger.warn(
+      { event: "backup.others" },
+      `cluster ${clusterId} begins a new backup at ${store.url}, which already has a backup of ${names}. ` +
+        `This cluster has none of that data. If it replaces a lost one, stop it, empty its directory, and run: ` +
+        `slct restore --from ${store.url} --from-cluster ID`,
+    );
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Keeps a copy of a data directory from writing to the backup of its original. Both have the same IDs, and may have the
+ * same log. So a node stores where its directory is before it uploads. A directory at another place was moved if the
+ * original is gone, and is a copy if the original is still there or answers.
+ *
+ * A claim is msgpack of `{ url, host, path, inode }`.
+ */
+import { decode, encode } from "../codec.js";
+import { BackupError, ignoreBackupError } from "./errors.js";
+import type { BackupFolder } from "./folder.js";
+import { claimName } from "./names.js";
+import { isAnswered } from "./presence.js";
+
+/** Where a data directory is. */
+export interface Place {
+  readonly host: string;
+  readonly path: string;
+  /** A container gets another host name with each start, but its volume keeps this number. */
+  readonly inode: string;
+  /** Whether another directory of this machine has the same node, and can still be started. */
+  readonly hasTwinAt: (path: string) => boolean;
+}
+
+type Stored = Omit<Place, "hasTwinAt"> & { readonly url: string };
+
+export class Claim {
+  readonly #folder: BackupFolder;
+  readonly #writer: { readonly node: string; readonly mark: string };
+  readonly #place: Place;
+  /** The original is not asked twice, because it would lose its backup during its next restart. */
+  #hasAnswered = false;
+
+  constructor(folder: BackupFolder, writer: { readonly node: string; readonly mark: string }, place: Place) {
+    this.#folder = folder;
+    this.#writer = writer;
+    this.#place = place;
+  }
+
+  /** @throws BackupError if this directory is a copy; StoreError */
+  async make(): Promise<void> {
+    const { url } = this.#folder;
+    const { host, path, inode } = this.#place;
+    const last = await this.#read();
+    // The claim in a copy of the backup says nothing about who writes to that copy.
+    if (last?.url === url && (await this.#isInUse(last)))
+      throw new BackupError(
+        `${url} is the backup of ${last.path} on ${last.host}, and this directory is a copy of that one. ` +
+          `Give the copy another --backup-to. If it replaces the original, stop and remove that, and restart this node`,
+      );
+    await this.#folder.put(claimName(this.#writer.node), encode({ url, host, path, inode } satisfies Stored));
+  }
+
+  async #isInUse(last: Stored): Promise<boolean> {
+    const { host, inode, hasTwinAt } = this.#place;
+    if (hasTwinAt(last.path)) return true;
+    if (last.host === host || last.inode === inode) return false;
+    this.#hasAnswered ||= await isAnswered(this.#folder.mailbox, this.#writer);
+    return this.#hasAnswered;
+  }
+
+  /** A claim that is damaged, or has a key that was removed, is replaced. */
+  async #read(): Promise<Stored | undefined> {
+    const content = await this.#folder.find(claimName(this.#writer.node)).catch(ignoreBackupError);
+    return content && (decode(content) as Stored);
+  }
+}

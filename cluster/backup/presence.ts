@@ -1,0 +1,96 @@
+/**
+ * Finds out through a store whether a cluster still uses it. An idle cluster writes nothing, so its objects do not tell.
+ * The asker writes a question, and the leader, which looks for one every few seconds, overwrites it.
+ *
+ * Format 1 of a question is the JSON `{ format, id, mark?, node? }`. Any other content of the object is an answer.
+ */
+import { randomUUID } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
+import { StoreError, type ObjectStore } from "../../objects/store.js";
+import type { Time } from "../environment.js";
+
+/** Whom a question is for. Without a field, it is for all. */
+export interface Addressee {
+  /** Tells apart clusters of one ID: members/cluster-mark.ts. */
+  readonly mark?: string | undefined;
+  readonly node?: string | undefined;
+}
+
+/** The object in which one cluster is asked. */
+export interface Mailbox {
+  readonly store: ObjectStore;
+  readonly key: string;
+  readonly signal: AbortSignal;
+}
+
+/** In the folder of a backup, and in that of the large values. */
+export const questionName = "question";
+
+const format = 1;
+const lookMs = 3000;
+/** The asker waits for more than two looks, so one may fail. */
+const asking = { pauseMs: 500, pausesMax: 14 } as const;
+
+/** It takes seven seconds if nobody answers. @throws StoreError */
+export async function isAnswered({ store, key, signal }: Mailbox, to: Addressee): Promise<boolean> {
+  const question = Buffer.from(JSON.stringify({ format, id: randomUUID(), ...to }));
+  await store.put(key, question, { signal });
+  try {
+    for (let pauses = 0; pauses < asking.pausesMax; pauses++) {
+      await pause(asking.pauseMs, undefined, { signal });
+      const found = await store.get(key, { signal });
+      if (found === undefined || !question.equals(found)) return true;
+    }
+    return false;
+  } finally {
+    // A question that stays does no harm, and a node may lack the right to delete.
+    await store.delete(key, { signal }).catch(() => undefined);
+  }
+}
+
+/** The side of the cluster. */
+export class Presence {
+  readonly #mailbox: Mailbox;
+  readonly #isForThis: (to: Addressee) => boolean;
+  readonly #time: Pick<Time, "nowMs">;
+  #look: Promise<void> | undefined;
+  #dueMs = -Infinity;
+
+  constructor(mailbox: Mailbox, isForThis: (to: Addressee) => boolean, time: Pick<Time, "nowMs">) {
+    this.#mailbox = mailbox;
+    this.#isForThis = isForThis;
+    this.#time = time;
+  }
+
+  get idle(): Promise<void> {
+    return this.#look ?? Promise.resolve();
+  }
+
+  tick(): void {
+    if (this.#look !== undefined || this.#time.nowMs() < this.#dueMs) return;
+    this.#dueMs = this.#time.nowMs() + lookMs;
+    // The other users of the store report its failures.
+    this.#look = this.#answer()
+      .catch(() => undefined)
+      .finally(() => (this.#look = undefined));
+  }
+
+  async #answer(): Promise<void> {
+    const { store, key, signal } = this.#mailbox;
+    const question = await this.#read();
+    if (question !== undefined && this.#isForThis(question)) await store.put(key, Buffer.from("{}"), { signal });
+  }
+
+  async #read(): Promise<Addressee | undefined> {
+    const { store, key, signal } = this.#mailbox;
+    try {
+      const found = await store.get(key, { signal });
+      const content = found && (JSON.parse(Buffer.from(found).toString()) as Addressee & { readonly id?: string });
+      return content?.id === undefined ? undefined : content;
+    } catch (error) {
+      // The node cannot read a file that root has written, but it can replace it.
+      if (error instanceof StoreError && error.kind === "denied" && store.url.startsWith("file:")) return {};
+      throw error;
+    }
+  }
+}
