@@ -1,74 +1,12 @@
 /**
  * Which large values a sweep deletes, on nodes with real storage whose clocks the test moves.
  */
-import { createHash } from "node:crypto";
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
-import { Readable } from "node:stream";
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { expect, test } from "vitest";
-import { objectName } from "../../../../cluster/values/names.js";
 import { decodeNote, encodeNote } from "../../../../cluster/values/note.js";
-import { openValueStore } from "../../../../cluster/values/value-store.js";
-import { openObjectStore } from "../../../../objects/open.js";
 import { StoreError } from "../../../../objects/store.js";
-import { parseKey, type Key } from "../../../../protocol/large-values.js";
-import { flipBit, Site, type Start } from "../../backup/site.js";
-
-const minuteMs = 60_000;
-const keepMs = 10 * minuteMs;
-
-/** Nodes whose values lie in the folder of their backup. */
-class ValuesSite extends Site {
-  readonly #stores = [openObjectStore(`file:${this.dir}`, {})] as const;
-
-  static async begin(backup: Start["backup"] = false, ids = ["n1"], dir?: string): Promise<ValuesSite> {
-    const site = new ValuesSite(ids, dir);
-    await Promise.all(ids.map((id) => site.start(id, { backup })));
-    await (backup ? site.save() : site.write());
-    return site;
-  }
-
-  override start(id: string, start: Start = { backup: false }): Promise<void> {
-    return super.start(id, { ...start, hooks: { largeValues: { stores: this.#stores, keepMs } } });
-  }
-
-  get node() {
-    return this.cluster.node(this.cluster.leader());
-  }
-
-  get note(): string {
-    return join(this.dir, "c/values", `sweep-${this.node.mark.slice(0, 8)}`);
-  }
-
-  upload(clusterId = "c"): Promise<string> {
-    const { node } = this;
-    const owner = () => ({ clusterId, mark: node.mark });
-    const store = openValueStore({ stores: this.#stores, owner, nowMs: () => node.nowMs() });
-    const sha256 = createHash("sha256").update("123").digest("hex");
-    return store.put("", { bytes: 3, sha256, chunks: Readable.from(["123"]) }, new AbortController().signal);
-  }
-
-  /** Names a value in the data of a state, or in an entry of its journal that is long enough to be compressed. */
-  async name(id: string, key: string, place: "data" | "journal" = "data"): Promise<void> {
-    const text = Buffer.from(JSON.stringify({ value: { $slct: key, bytes: 3 }, more: "x".repeat(3000) }));
-    const content = place === "data" ? { data: text } : { journal: { add: [text] } };
-    const { outcome } = await this.node.submit({ kind: "put", id, digest: id, selects: [], ...content });
-    expect(outcome.ok).toBe(true);
-  }
-
-  async forget(id: string): Promise<void> {
-    expect((await this.node.submit({ kind: "delete", id, force: true })).outcome.ok).toBe(true);
-  }
-
-  sweepAfter(minutes: number, isDryRun = false) {
-    this.aheadMs += minutes * minuteMs;
-    return this.node.sweepValues(isDryRun);
-  }
-
-  has(...keys: readonly string[]): boolean[] {
-    return keys.map((key) => existsSync(join(this.dir, objectName(parseKey(key) as Key))));
-  }
-}
+import { flipBit } from "../../backup/site.js";
+import { keepMs, minuteMs, ValuesSite } from "../site.js";
 
 test("a value goes when it has been unnamed in every sweep for the whole time", async () => {
   const site = await ValuesSite.begin();

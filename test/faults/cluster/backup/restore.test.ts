@@ -138,11 +138,13 @@ test("among several clusters at one URL, the restore asks which one", async () =
     const store = openObjectStore(`file:${dir}`, {});
     return (await findBackup({ store, keys: [], clusterId, signal: new AbortController().signal })).url;
   };
+  await site.cluster.stop("n1");
   const other = new Site(["n1"], site.dir);
   await other.start("n1", { config: { clusterId: "c-2" } });
   await other.save();
+  expect(other.cluster.count("n1", "backup.others")).toBe(1);
   await expect(find(site.dir)).rejects.toThrow(
-    /several clusters. Choose one:\n--from-cluster c-2 .*\n--from-cluster c /,
+    /several clusters. Choose one:\n--from-cluster c-2 \(last write 20.*\), \d.*\n--from-cluster c /,
   );
   await expect(find(site.dir, "d")).rejects.toThrow("has no backup of cluster d. Choose one:");
   await expect(find(join(site.dir, "none"))).rejects.toThrow("has no backup with a complete snapshot");

@@ -1,0 +1,75 @@
+/**
+ * Nodes in this process with a store for large values, which may be the folder of their backup.
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { expect } from "vitest";
+import { objectName } from "../../../cluster/values/names.js";
+import { openValueStore } from "../../../cluster/values/value-store.js";
+import { openObjectStore } from "../../../objects/open.js";
+import type { ObjectStore } from "../../../objects/store.js";
+import { parseKey, type Key } from "../../../protocol/large-values.js";
+import { Site, type Start } from "../backup/site.js";
+
+export const minuteMs = 60_000;
+export const keepMs = 10 * minuteMs;
+
+export class ValuesSite extends Site {
+  /** Set it before the nodes start. */
+  values: ObjectStore = openObjectStore(`file:${this.dir}`, {});
+
+  static async begin(backup: Start["backup"] = false, ids = ["n1"], dir?: string): Promise<ValuesSite> {
+    const site = new ValuesSite(ids, dir);
+    await Promise.all(ids.map((id) => site.start(id, { backup })));
+    await (backup ? site.save() : site.write());
+    return site;
+  }
+
+  override start(id: string, start: Start = { backup: false }): Promise<void> {
+    return super.start(id, { ...start, hooks: { largeValues: { stores: [this.values], keepMs } } });
+  }
+
+  get node() {
+    return this.cluster.node(this.cluster.leader());
+  }
+
+  get note(): string {
+    return join(this.dir, "c/values", `sweep-${this.node.mark.slice(0, 8)}`);
+  }
+
+  upload(clusterId = "c", content = Buffer.from("123")): Promise<string> {
+    const { node } = this;
+    const owner = () => ({ clusterId, mark: node.mark });
+    const store = openValueStore({ stores: [this.values], owner, nowMs: () => node.nowMs() });
+    const sha256 = createHash("sha256").update(content).digest("hex");
+    const upload = { bytes: content.length, sha256, chunks: Readable.from([content]) };
+    return store.put("", upload, new AbortController().signal);
+  }
+
+  /** Names a value in the data of a state, or in an entry of its journal that is long enough to be compressed. */
+  name(id: string, key: string, place: "data" | "journal" = "data"): Promise<void> {
+    return this.put(id, { value: { $slct: key, bytes: 3 }, more: "x".repeat(3000) }, place);
+  }
+
+  async put(id: string, json: unknown, place: "data" | "journal" = "data"): Promise<void> {
+    const text = Buffer.from(JSON.stringify(json));
+    const content = place === "data" ? { data: text } : { journal: { add: [text] } };
+    const { outcome } = await this.node.submit({ kind: "put", id, digest: id, selects: [], ...content });
+    expect(outcome.ok).toBe(true);
+  }
+
+  async forget(id: string): Promise<void> {
+    expect((await this.node.submit({ kind: "delete", id, force: true })).outcome.ok).toBe(true);
+  }
+
+  sweepAfter(minutes: number, isDryRun = false) {
+    this.aheadMs += minutes * minuteMs;
+    return this.node.sweepValues(isDryRun);
+  }
+
+  has(...keys: readonly string[]): boolean[] {
+    return keys.map((key) => existsSync(join(this.dir, objectName(parseKey(key) as Key))));
+  }
+}

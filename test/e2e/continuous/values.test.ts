@@ -1,0 +1,164 @@
+/** An operator loses a cluster together with its store of large values, restores it, and removes what is left of it. */
+import { createHash, randomBytes } from "node:crypto";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { unfinishedName } from "../../../cluster/disk/identity.js";
+import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.js";
+import type { ClusterOut } from "../../../protocol/answers.js";
+import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.js";
+import { freePorts } from "../../../src/cli/local/free-ports.js";
+import { spawnSlct, type Started } from "../cli/command.js";
+import { waitFor } from "../harness.js";
+
+const root = mkdtempSync(join(tmpdir(), "slct-values-"));
+const at = (...names: string[]) => join(root, ...names);
+const url = `file:${at("backup")}`;
+const withKey = ["--backup-key-file", at("key")];
+const content = randomBytes(300_000);
+/** No process has this number. */
+const deadProcess = thisProcess.replace(/\d+$/, "99999999");
+let api: string;
+let peer: string;
+let node: Started;
+let key: string;
+
+const run = (...args: string[]) => spawnSlct(api, args, undefined, { TMPDIR: at("tmp") });
+const namesOf = (id: string) => [
+  "--id",
+  "n1",
+  "--cluster-id",
+  id,
+  "--data-dir",
+  at(id),
+  "--members",
+  `n1=${peer}=${api}`,
+];
+const json = async <T>(path: string, init?: RequestInit) => (await (await fetch(api + path, init)).json()) as T;
+const filesIn = (dir: string) =>
+  readdirSync(dir, { recursive: true, withFileTypes: true })
+    .filter((one) => one.isFile())
+    .map((one) => join(one.parentPath, one.name));
+
+async function serve(id: string, ...flags: string[]): Promise<void> {
+  const stores = ["--backup-to", url, "--backup-interval-ms", "50", "--values-to", `file:${at("values")}`];
+  node = run("serve", ...namesOf(id), "--port", new URL(api).port, "--callback-slots", "0", ...stores, ...flags);
+  await waitFor("the node", () =>
+    fetch(`${api}/readyz`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
+}
+
+async function kill(): Promise<void> {
+  node.child.kill("SIGKILL");
+  await node;
+}
+
+function upload(): Promise<Response> {
+  return fetch(`${api}/value/${createHash("sha256").update(content).digest("hex")}`, { method: "PUT", body: content });
+}
+
+/** Writes a state, and waits until the backup has it. */
+async function save(id: string, Data: unknown): Promise<void> {
+  const headers = { "content-type": "application/json" };
+  const put = await fetch(`${api}/state/${id}`, {
+    method: "PUT",
+    headers,
+    body: JSON.stringify({ Data, Selects: [] }),
+  });
+  const index = Number(put.headers.get("slct-index"));
+  await waitFor("the upload", async () => ((await json<ClusterOut>("/cluster")).Backup?.Index ?? 0) >= index);
+}
+
+beforeAll(async () => {
+  const [apiPort, peerPort] = await freePorts(2, new Set());
+  api = `http://127.0.0.1:${apiPort}`;
+  peer = `127.0.0.1:${peerPort}`;
+  mkdirSync(at("tmp"));
+  writeFileSync(at("key"), randomBytes(32).toString("hex"));
+  await serve("old", ...withKey, "--backup-keep", "30d");
+  key = ((await (await upload()).json()) as ValueKeyOut).Key;
+  await save("order", { $slct: key, bytes: content.length });
+});
+afterAll(async () => {
+  await kill();
+  rmSync(root, { recursive: true });
+});
+
+test("the backup of an idle cluster is not removed", async () => {
+  const { code, err } = await run("backup", "remove", url, "--from-cluster", "old", "--force", ...withKey);
+  expect([code, err]).toEqual([65, expect.stringContaining("cluster old still runs")]);
+});
+
+test("a file has the values, and a copy in the backup is encrypted", async () => {
+  expect(await run("backup", at("whole"))).toMatchObject({ code: 0, err: "" });
+  expect(await run("backup", at("bare"), "--without-values")).toMatchObject({ code: 0, err: "" });
+  await kill();
+  for (const lost of ["old", "values"]) rmSync(at(lost), { recursive: true });
+  expect(await run("backup", "verify", at("whole"))).toMatchObject({ code: 0, err: "" });
+  const bare = await run("backup", "verify", at("bare"));
+  expect([bare.code, bare.err]).toEqual([65, expect.stringContaining(`order: ${key} is missing`)]);
+  expect(filesIn(at("backup")).filter((file) => readFileSync(file).includes(content.subarray(0, 32)))).toEqual([]);
+});
+
+test("verify names a damaged value, and removes what a killed command has left", async () => {
+  cpSync(at("backup"), at("spoiled"), { recursive: true });
+  for (const file of filesIn(at("spoiled/old/copies"))) writeFileSync(file, "");
+  mkdirSync(at("tmp", `${scratchPrefix}${deadProcess}-abcdef`));
+  const { code, out } = await run("backup", "verify", `file:${at("spoiled")}`, ...withKey, "-o", "json");
+  const MissingValues = [{ Key: key, NeededBy: ["order"], Problem: "damaged" }];
+  expect([code, JSON.parse(out), readdirSync(at("tmp"))]).toMatchObject([65, { MissingValues }, []]);
+});
+
+test("a restore replaces a killed one, and the new cluster has the value, the times and the need for a key", async () => {
+  mkdirSync(at("new/store"), { recursive: true });
+  writeFileSync(at("new", unfinishedName), deadProcess);
+  const { code, err } = await run("restore", "--from", url, ...withKey, ...namesOf("new"));
+  expect([code, err]).toEqual([0, expect.stringMatching(/--backup-keep \(30[^]*--backup-key-file[^]*--values-to/)]);
+  await serve("new");
+  await waitFor("the alarm", () => node.printed.err.includes("the backup of this data is encrypted"));
+  await kill();
+  await serve("new", ...withKey);
+  await save("later", null);
+  expect(await json<SweepOut>("/value/sweep", { method: "POST" })).toMatchObject({
+    Needed: { Count: 1 },
+    KeepMs: 31 * 86_400_000,
+  });
+  expect(content.equals(Buffer.from(await (await fetch(`${api}/value/${key}`)).arrayBuffer()))).toBe(true);
+  await waitFor("the takeover", () => readdirSync(at("new/large-values")).length === 0);
+});
+
+test("the backup of the dead cluster is removed, and the new one is whole without it", async () => {
+  expect(await run("backup", "remove", url, "--from-cluster", "old", ...withKey)).toMatchObject({ code: 0, err: "" });
+  expect(existsSync(at("backup/old"))).toBe(false);
+  const { code, out } = await run("backup", "verify", url, ...withKey);
+  expect([code, out]).toEqual([0, expect.stringMatching(/works\..* It has 1 large value\./)]);
+});
+
+test("unmounted folders are refused at a start, and used again when they are back", async () => {
+  await kill();
+  for (const name of ["backup", "values"]) {
+    renameSync(at(name), at(`${name} away`));
+    mkdirSync(at(name));
+  }
+  await serve("new", ...withKey);
+  await waitFor("the alarm", () => /"alarm".*Is its disk unmounted/.test(node.printed.err));
+  expect((await upload()).status).toBe(503);
+  // A rename replaces only an empty folder.
+  for (const name of ["backup", "values"]) renameSync(at(`${name} away`), at(name));
+  expect((await upload()).status).toBe(201);
+  await save("mounted", null);
+});
