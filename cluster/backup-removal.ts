@@ -26,8 +26,8 @@ export interface Removal extends Search {
   readonly clusterId: string;
   /** Removes also the only backup at the URL, and the values of a cluster that nobody has restored. */
   readonly isForced: boolean;
-  /** The `--values-to` of the cluster. Absent: that of its backup. */
-  readonly valuesTo?: string | undefined;
+  /** Further stores that may have values of the cluster, besides the one that its backup names. */
+  readonly valuesTo: readonly (string | undefined)[];
   readonly open: (url: string) => ObjectStore;
 }
 
@@ -65,7 +65,9 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const folder = new BackupFolder({ ...removal, prefix: `${clusterId}/` });
   const newest = (await folder.snapshots()).at(-1);
   const settings = newest && (await settingsOf(folder, newest).catch(ignoreBackupError));
-  const places = await placesOfValues(removal, removal.valuesTo ?? settings?.valuesTo);
+  const stores = storesOf(removal, settings?.valuesTo);
+  const places: ObjectStore[] = [];
+  for (const one of stores) if (await hasObjects(one, valuesPrefixOf(clusterId), signal)) places.push(one);
   if (places.length === 0 && !(await hasObjects(store, `${clusterId}/`, signal))) await findBackup(removal);
   const { mark } = folder;
   const asked = places.map((place) => ({ store: place, key: valuesPrefixOf(clusterId) + questionName, signal }));
@@ -88,17 +90,14 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const objects = await deleteObjects(folder);
   const removed = { objects, values: 0, kept: new Map<string, number>() };
   for (const place of places) await deleteValues(place, { removal, mark, others, isUsed }, removed);
-  for (const place of isUsed ? [] : [store, ...places]) await place.delete(`${clusterId}/${anchorName}`, { signal });
+  for (const place of isUsed ? [] : stores) await place.delete(`${clusterId}/${anchorName}`, { signal });
   return removed;
 }
 
-/** The stores that have values of the cluster. */
-async function placesOfValues({ store, open, clusterId, signal }: Removal, valuesTo: string | undefined) {
-  const named = valuesTo ? [open(valuesTo)].filter(({ url }) => url !== store.url) : [];
-  const places: ObjectStore[] = [];
-  for (const place of [store, ...named])
-    if (await hasObjects(place, valuesPrefixOf(clusterId), signal)) places.push(place);
-  return places;
+/** The store of the backup and those of the values, each once. */
+function storesOf({ store, valuesTo, open }: Removal, stored: string | undefined): ObjectStore[] {
+  const named = [...valuesTo, stored].flatMap((url) => (url ? [open(url)] : []));
+  return [...new Map([...named, store].map((one) => [one.url, one])).values()];
 }
 
 async function hasObjects(store: ObjectStore, prefix: string, signal: AbortSignal): Promise<boolean> {

@@ -2,8 +2,8 @@
  * Keeps a node from using a folder whose disk is not mounted. Its backup or its large values would go to the disk below the
  * mount point, and vanish with the next mount.
  *
- * The data directory remembers each store in which this node has seen the folder of its cluster. If that folder is then
- * missing, every call is refused. `folders.json` is a list of the paths of these folders.
+ * A node makes the folder of its cluster at its first start with a store, and its data directory remembers that. If the folder
+ * is missing later, every call is refused. `folders.json` is a list of the paths of these folders.
  */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,12 +16,11 @@ import { StoreError, type ObjectStore } from "../objects/store.js";
 import type { Config } from "./config.js";
 
 export interface Guarded extends Config {
-  /** Looks at the folders from now on, also if this node does not use them. Call it when the node has its directory. */
-  readonly watch: () => void;
+  /** Makes the folders, also if this node does not use them yet. Call it when the node has its directory. */
+  readonly makeFolders: () => void;
 }
 
 const fileName = "folders.json";
-const watchMs = 5000;
 
 /** @param isLearning false for a command, which must leave the data directory as it is */
 export function withMountChecks(config: Config, isLearning: boolean): Guarded {
@@ -33,17 +32,16 @@ export function withMountChecks(config: Config, isLearning: boolean): Guarded {
     mounts.push(mount);
     return withCheck(store, () => mount.check());
   };
-  const watch = () => {
-    const look = () => mounts.forEach((mount) => mount.learn());
-    look();
-    if (mounts.length > 0) setInterval(look, watchMs).unref();
+  const makeFolders = () => {
+    // The next use of the store reports a failure.
+    for (const mount of mounts) mount.check().catch(() => undefined);
   };
   const [shared, ...older] = largeValues?.stores ?? [];
   return {
     ...config,
     ...(backup && { backup: { ...backup, objects: guarded(backup.objects) } }),
     ...(largeValues && shared && { largeValues: { ...largeValues, stores: [guarded(shared), ...older] } }),
-    watch,
+    makeFolders,
   };
 }
 
@@ -54,7 +52,6 @@ class Mount {
   readonly #file: string;
   readonly #isLearning: boolean;
   #isKnown: boolean;
-  #isLooking = false;
 
   constructor(store: ObjectStore, { clusterId, dataDir }: NodeConfig, isLearning: boolean) {
     this.#store = store;
@@ -65,20 +62,10 @@ class Mount {
     this.#isKnown = this.#known().includes(this.#path);
   }
 
-  /** It never waits twice for a disk that hangs, because each wait takes one of the few threads for files. */
-  learn(): void {
-    if (this.#isKnown || this.#isLooking) return;
-    this.#isLooking = true;
-    void this.check()
-      .catch(() => undefined)
-      .finally(() => (this.#isLooking = false));
-  }
-
   /** @throws StoreError */
   async check(): Promise<void> {
     const isAnchored = await exists(join(this.#path, anchorName));
-    if (!isAnchored && !(await exists(this.#path))) {
-      if (!this.#isKnown) return;
+    if (this.#isKnown && !isAnchored && !(await exists(this.#path))) {
       throw new StoreError(
         "refused",
         `${this.#path} is missing, although this node has used it. Is its disk unmounted? Mount it. ` +
@@ -115,12 +102,10 @@ function exists(path: string): Promise<boolean> {
 }
 
 function withCheck(store: ObjectStore, check: () => Promise<void>): ObjectStore {
-  // The first write makes the folder, and the check behind it lets the node remember that at once.
-  const writing = (write: () => Promise<void>) => check().then(write).then(check);
   return {
     url: store.url,
-    put: (...given) => writing(() => store.put(...given)),
-    putStream: (...given) => writing(() => store.putStream(...given)),
+    put: (...given) => check().then(() => store.put(...given)),
+    putStream: (...given) => check().then(() => store.putStream(...given)),
     get: (...given) => check().then(() => store.get(...given)),
     getStream: (...given) => check().then(() => store.getStream(...given)),
     delete: (...given) => check().then(() => store.delete(...given)),

@@ -102,7 +102,7 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
   };
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
-  config.watch();
+  config.makeFolders();
   const memberUrl = (id: string) => node.memberUrl(id);
   const { clusterId } = config.node;
   const values = valueStoreOf(node, config);

@@ -192,6 +192,7 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
     if (meta !== undefined) {
       for (const { id } of configuration.members) machine.apply({ index, nowMs: meta.nowMs, command: forgetting(id) });
       const seed = seedOf(meta.seed, `${clusterId} ${fingerprintOf(archive)}`);
+      // The keys of the old cluster's large values have these two parts (values/names.ts).
       const origin = `${header.clusterId}~${markOf(store).slice(0, 8)}`;
       const settings = { ...meta.settings, restoredFrom: `${meta.settings.restoredFrom ?? ""} ${origin}`.trim() };
       store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed, settings } satisfies Meta);

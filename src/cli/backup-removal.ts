@@ -4,18 +4,20 @@
 import { removeBackup } from "../../cluster/backup-removal.js";
 import { openObjectStore } from "../../objects/open.js";
 import { countText } from "../../protocol/phrase.js";
+import { variableOf } from "../options.js";
 import { isStoreUrl, searchOf, type Source } from "./continuous-backup.js";
 import { noteOf, UsageError } from "./errors.js";
 import type { Output } from "./output.js";
 
 export async function remove(out: Output, source: Source, isForced: boolean): Promise<void> {
-  const { url, fromCluster: clusterId, valuesTo, env } = source;
+  const { url, fromCluster: clusterId, env } = source;
   if (!isStoreUrl(url)) throw new UsageError(`${url} is no URL`, "Give the URL of --backup-to.");
   if (source.at !== undefined || source.index !== undefined)
     throw new UsageError("this command removes a whole backup", "Leave out --at and --index.");
   if (clusterId === undefined || clusterId.includes("/"))
     throw new UsageError("say whose backup to remove", "Add --from-cluster ID, with the ID of the old cluster.");
   const search = searchOf(source);
+  const valuesTo = [source.valuesTo, env[variableOf("valuesTo")]];
   const open = (other: string) => openObjectStore(other, env);
   const { objects, values, kept } = await removeBackup({ ...search, clusterId, isForced, valuesTo, open });
   const folder = `${search.store.url}/${clusterId}`;

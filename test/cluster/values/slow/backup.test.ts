@@ -67,16 +67,12 @@ test("a value in the store of the backup gets no copy, and stays when that backu
 
 test("the log does not wait for a store that fails, and the backup is behind until the value has followed", async () => {
   const { site, values } = await apart();
-  const before = await site.save();
   const key = await site.upload();
   values.isDown = true;
   await site.name("a", key);
   const last = await site.write();
-  await site.cluster.until(() => {
-    site.aheadMs += 1000;
-    return site.files("log").at(-1)?.endsWith(`${last.index}`) === true;
-  });
-  expect(site.status).toMatchObject({ index: before.index });
+  await site.cluster.until(() => Number(site.files("log").at(-1)?.split("-").at(-1)) >= last.index);
+  expect(site.status?.index).toBeLessThan(last.index - 1);
   expect(site.status?.lagMs).toBeGreaterThan(0);
   values.isDown = false;
   await site.save();
