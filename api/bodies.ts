@@ -333,6 +333,7 @@ const DefinitionBody = Type.Object({
   Timeout: maybe(["number", "string"], { description: 'Time limit of each run: seconds or "1h30m".' }),
   Priority: maybe(["integer"]),
   Schema: maybe(["boolean"], { description: "Its worker can convert or refuse an input." }),
+  RequireCodec: maybe(["boolean"], { description: "The nodes refuse values for its runs that no codec has encoded." }),
   Limits: maybeList(
     Type.Object({
       Kind: Type.Unsafe<"concurrency" | "rate">({ enum: ["concurrency", "rate"] }),

@@ -37,6 +37,8 @@ import { SlctError } from "../protocol/errors.js";
 
 export interface Api {
   readonly node: Node;
+  /** Only set if `node` checks the rights of a token. Nothing that is read here may reach the caller. */
+  readonly unguardedNode?: Node;
   /** Absent in a test cluster. */
   readonly clusterId?: string | undefined;
   readonly rules: Rules;
@@ -67,7 +69,8 @@ const guardedApis = new WeakMap<Node, Api>();
 export function apiFor(api: Api, caller: Caller | undefined): Api {
   if (caller === undefined) return api;
   let guarded = guardedApis.get(caller.node);
-  if (guarded === undefined) guardedApis.set(caller.node, (guarded = { ...api, node: caller.node }));
+  if (guarded === undefined)
+    guardedApis.set(caller.node, (guarded = { ...api, node: caller.node, unguardedNode: api.node }));
   return guarded;
 }
 

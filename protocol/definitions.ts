@@ -3,7 +3,7 @@
  * without code reads it. All definitions of one type are in one state.
  */
 import type { Json } from "./answers.js";
-import { isReference } from "./large-values.js";
+import { isOpaque } from "./large-values.js";
 import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
 import { countMax, parseBound } from "./limits.js";
 import { namespaceOf, partOf } from "./frozen/names.js";
@@ -26,6 +26,8 @@ export interface DefinitionOut {
   readonly Priority?: number | undefined;
   /** Its worker applies a schema, which can convert or refuse an input. */
   readonly Schema?: boolean | undefined;
+  /** The nodes refuse values for its runs that no codec has encoded. */
+  readonly RequireCodec?: boolean | undefined;
   readonly Limits: readonly DefinedLimit[];
   /** Limits that an operator has stopped, and that this definition lacks. Its runs wait there until the stop ends. */
   readonly Stops?: readonly Stop[] | undefined;
@@ -117,8 +119,8 @@ export function newestOf(list: readonly DefinitionOut[], activity: string | unde
 }
 
 /** Whether runs of the definition differ from runs without one. */
-export function hasOptions({ Timeout, Priority, Limits }: DefinitionOut): boolean {
-  return Timeout !== undefined || Priority !== undefined || Limits.length > 0;
+export function hasOptions({ Timeout, Priority, RequireCodec, Limits }: DefinitionOut): boolean {
+  return Timeout !== undefined || Priority !== undefined || RequireCodec === true || Limits.length > 0;
 }
 
 // -------------------------------------------------------------------------------------------------------------- limits
@@ -132,6 +134,12 @@ export interface NamedLimit extends LimitName {
 /** The workflow, or `queue:activity`. */
 export function ownerOf({ Type, Activity }: Pick<DefinitionOut, "Type" | "Activity">): string {
   return Activity === undefined ? Type : `${Type}:${Activity}`;
+}
+
+/** The message for the sender of a plain value, if the definition has `RequireCodec`. */
+export function codecRequiredText(definition: DefinitionOut): string {
+  const advice = `Use a client whose codec has covers: "all", or give the command such a codec with --codec`;
+  return `${ownerOf(definition)} requires a codec, and this value is not encoded. ${advice}.`;
 }
 
 /** A second limit of the same sort without a name is called `report#2`. */
@@ -238,8 +246,8 @@ export function needsOf(
   const applied = limitsIn(definition).filter(({ bound }) => bound.count !== null);
   const needs = applied.map((limit) => {
     const { Key, Weight } = limit.defined;
-    // The fields of a large input are in the store, which only a worker reads.
-    const isHidden = isReference(input) && (Key ?? Weight) !== undefined;
+    // Only a worker reads the fields of a large or encoded input.
+    const isHidden = isOpaque(input) && (Key ?? Weight) !== undefined;
     if (Key === "code" || Weight === "code" || isHidden) return computed.find(({ Limit }) => Limit === ruleId(limit));
     return needOf(limit, { key: Key && keyText(partIn(input, Key)), weight: partIn(input, Weight) });
   });

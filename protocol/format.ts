@@ -10,7 +10,7 @@
  * | 0.2.0   | 1 to 3  | `task`, `raw`, `refusedValue`, `retried`, `run`  | the marks, `kept`, `keyed`                     |
  * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
  * | 0.4.0   | 1 to 9  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
- * | 0.5.0   | 1 to 9  | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`               |
+ * | 0.5.0   | 1 to 9  | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`, `sent`       |
  *
  * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too.
  * Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
@@ -188,6 +188,8 @@ export interface EffectEntry {
   readonly refusal: WrittenError | undefined;
   /** Of the run that was started. */
   readonly inputFingerprint: string | undefined;
+  /** That run is an object, and gets this value. */
+  readonly sent: Json | undefined;
   /** That run is a message whose ID has the key of the object and the handler. */
   readonly isKeyed: boolean;
   /** That run was started after so many retries of this one. */
@@ -246,6 +248,7 @@ export function readEntry(entry: PastEntry): Entry {
     kind: "effect",
     refusal: entry.did === true ? undefined : entry.did,
     inputFingerprint: entry.given,
+    sent: entry.sent,
     isKeyed: entry.keyed ?? false,
     round: entry.round,
   };

@@ -5,6 +5,7 @@
  * is replaced, so nodes can still read, retry and fork the run around it.
  */
 import type { Json } from "./answers.js";
+import { encodedMark, isEncodedValue } from "./encoded-values.js";
 
 /** A value of more bytes goes to the store, if the nodes have one. */
 export const inlineBytesMax = 256 * 1024;
@@ -51,6 +52,16 @@ export function isReference(value: unknown): value is Reference {
   return typeof $slct === "string" && typeof bytes === "number" && parseKey($slct) !== undefined;
 }
 
+/** Whether it stands for a value that is in the store or encoded, so that nobody can read its fields here. */
+export function isOpaque(value: unknown): boolean {
+  return isReference(value) || isEncodedValue(value);
+}
+
+/** Whether a codec has written the value, in the store or in its place. */
+export function isHidden(value: unknown): boolean {
+  return isEncodedValue(value) || (isReference(value) && value.codec !== undefined);
+}
+
 export function isBytes(value: unknown): value is Bytes {
   const { $slct, base64 } = membersOf(value);
   return $slct === "bytes" && typeof base64 === "string";
@@ -64,7 +75,7 @@ export function isEscaped(value: unknown): value is Escaped {
 /** Whether the value or a part of it has one of these forms. A program of 0.3.0 would take that for a plain object. */
 export function hasForm(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return isReference(value) || isBytes(value) || isEscaped(value) || Object.values(value).some(hasForm);
+  return isOpaque(value) || isBytes(value) || isEscaped(value) || Object.values(value).some(hasForm);
 }
 
 // ---------------------------------------------------------------------------------------------------------------- keys
@@ -85,7 +96,7 @@ export interface Key {
 
 /** How every key begins. JSON escapes no character of a key, so a sweep finds keys in stored bytes. */
 export const keyMark = "slctv1~";
-const keyForm = String.raw`${keyMark}([\w.-]{1,64})~([\w.-]{0,40})~(\d{1,15})~([0-9a-f]{24})~([0-9a-f]{64})`;
+const keyForm = String.raw`(?!${encodedMark})${keyMark}([\w.-]{1,64})~([\w.-]{0,40})~(\d{1,15})~([0-9a-f]{24})~([0-9a-f]{64})`;
 const [oneKey, allKeys] = [new RegExp(`^${keyForm}$`), new RegExp(keyForm, "g")];
 
 export function keyText({ cluster, namespace, atMs, secret, sha256 }: Key): string {
@@ -102,8 +113,9 @@ export function keysIn(text: string): string[] {
   return text.includes(keyMark) ? [...new Set(text.match(allKeys))] : [];
 }
 
-/** For a fingerprint: two uploads of one value have different keys, and the same hash. */
+/** For a fingerprint: two uploads of one value have different keys, and the same hash. Only a program with the codec can compare encoded values. */
 export function withoutKey(value: Json): Json {
+  if (isEncodedValue(value)) return { $slct: encodedMark };
   return isReference(value) ? { $slct: parseKey(value.$slct)?.sha256 ?? "" } : value;
 }
 

@@ -140,6 +140,10 @@ export function answerChannel(id: string, key: string): string {
   return `${id}/~re/${key}`;
 }
 
+export function isAnswerChannel(chan: unknown): boolean {
+  return typeof chan === "string" && /\/~re\/[0-9a-f]{32}$/.test(chan);
+}
+
 export function isAnswerOf(id: string, chan: string): boolean {
   return chan.startsWith(answerChannel(id, ""));
 }

@@ -110,7 +110,7 @@ function endOf(entry: PastEntry): Pick<Draft, "Status" | "Output" | "Error"> {
     case "loop":
       return read.error ? failure(read.error) : { Status: "completed", Output: read.result && valueOf(read.result) };
     case "effect":
-      return read.refusal ? failure(read.refusal) : { Status: "completed", Output: undefined };
+      return read.refusal ? failure(read.refusal) : { Status: "completed", Output: read.sent };
     case "left":
       return { Status: "cancelled" };
     case "wait":

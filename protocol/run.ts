@@ -533,6 +533,8 @@ export type Outcome =
       readonly did: true | WrittenError;
       /** Fingerprint of the input of a process that was started. */
       readonly given?: string;
+      /** In the run of a message, of the start of its object: the value of the message. No replay depends on it. */
+      readonly sent?: Json | undefined;
       /** The process is a message whose ID has the key of the object and the handler. SDKs before 0.2 left them out. */
       readonly keyed?: true;
       /** The process was started after so many retries of this one. That is part of its ID. */

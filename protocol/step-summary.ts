@@ -2,7 +2,7 @@
  * Builds the summary that a timeline shows in place of the result of a step. The entry stores only paths into that result.
  */
 import type { Json } from "./answers.js";
-import { isReference } from "./large-values.js";
+import { isOpaque } from "./large-values.js";
 import type { Path, StepSummary } from "./run.js";
 
 /** The parts of a summary may have this many times the size of the result. So a small entry cannot make a huge response. */
@@ -10,7 +10,7 @@ export const summaryCopiesMax = 4;
 
 /** Workers store no summary above {@link summaryCopiesMax}. If an entry has one, a notice replaces it. */
 export function summarize(value: Json, summary: StepSummary): Json {
-  if (isReference(value)) return value;
+  if (isOpaque(value)) return value;
   const built = summarizeWithinLimit(value, summary);
   return built === undefined ? "(the summary is too large)" : built;
 }

@@ -7,6 +7,7 @@ import { explainBriefly } from "../protocol/explanation.js";
 import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../protocol/frozen/names.js";
 import { answerChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "../protocol/names.js";
+import { isHidden } from "../protocol/large-values.js";
 import { caseOps } from "../protocol/operation.js";
 import { channelPath } from "../protocol/paths.js";
 import type { CaseBody } from "../protocol/requests.js";
@@ -16,7 +17,17 @@ import { wouldMove } from "../protocol/serves.js";
 import type { Seen } from "../protocol/summary.js";
 import { writeChange } from "./change.js";
 import type { Service } from "./service.js";
-import { apart, checkReadable, decode, encode, endedForSender, get, getChannel, seeRun, unless } from "./states.js";
+import {
+  apart,
+  checkReadable,
+  decode,
+  encodeShared,
+  endedForSender,
+  get,
+  getChannel,
+  seeRun,
+  unless,
+} from "./states.js";
 import { stamped, type Message } from "./tell.js";
 
 export interface Asking extends Pick<Message, "letter" | "from" | "requestId"> {
@@ -32,7 +43,7 @@ const legMs = 40_000;
 export async function ask(service: Service, id: string, asking: Asking): Promise<Answer> {
   const { name, requestId = service.newSeed() } = asking;
   const endMs = service.nowMs() + asking.waitMs;
-  const createdAt = await apart(service, (own) => prepare(own, id, name));
+  const createdAt = await apart(service, (own) => prepare(own, id, asking));
   const reply = longFingerprint(JSON.stringify([name, requestId]));
   const answers = answerChannel(id, reply);
   // The answer is the first case, so a repetition gets it also after the end of the run.
@@ -40,7 +51,11 @@ export async function ask(service: Service, id: string, asking: Asking): Promise
 
   if (asking.requestId === undefined || !(await wasTaken(service, answers))) {
     const question: Question = { reply, ...stamped(service, asking) };
-    const send: CaseBody = { Op: caseOps.send, Chan: requestChannel(id, name), Data: await encode(service, question) };
+    const send: CaseBody = {
+      Op: caseOps.send,
+      Chan: requestChannel(id, name),
+      Data: await encodeShared(service, question),
+    };
     const first = await selectUntil(service, [...ends, send], endMs, longFingerprint(answers));
     if (first === undefined) throw await notTaken(service, id, name);
     if (first.Error) throw service.error("closed", `${requestChannel(id, name)} is closed.`);
@@ -58,10 +73,11 @@ export async function ask(service: Service, id: string, asking: Asking): Promise
 }
 
 /** @returns when the run was created. @throws `not_found`, `encoded` */
-async function prepare(service: Service, id: string, name: string): Promise<number> {
+async function prepare(service: Service, id: string, { name, letter }: Asking): Promise<number> {
   const seen = await seeRun(service, id);
   const { state } = seen;
-  checkReadable(service, seen);
+  // A caller that has encoded its request can decode the answer.
+  if (!isHidden(letter.value)) checkReadable(service, seen);
   if (await mustMoveFirst(service, seen, requestChannel(id, name))) {
     const Add = [{ ID: wakeSelect, Cases: [{ Op: caseOps.default }] }];
     await writeChange(service, state, { Amend: true, Add }, { ifVersion: state.Version }).catch(

@@ -27,7 +27,7 @@ import {
   create,
   checkChange,
   checkReadable,
-  encode,
+  encodeLike,
   lockState,
   patchState,
   seeRun,
@@ -148,7 +148,11 @@ async function store(
   const createId = requestIdFor(`fork ${request}`, requestId);
   const labels = withoutMark(state.Labels);
   const own = { id, data, labels: Object.keys(labels).length > 0 ? labels : undefined, priority: state.Priority };
-  const { ID, Selects = [], ...content } = firstState(own, await encode(service, writeRun(data)), state.Callback);
+  const {
+    ID,
+    Selects = [],
+    ...content
+  } = firstState(own, await encodeLike(service, state, writeRun(data)), state.Callback);
   if (!factsOf(data).isApart) {
     if (!(await create(service, ID, { ...content, Selects }, createId))) throw taken(service, ID, "is not this fork");
     return;
@@ -174,7 +178,8 @@ async function* copiesOf(
   outline: readonly JournalEntry[],
   newId: string,
 ): AsyncGenerator<object> {
-  for await (const entry of originals(service, state, outline)) yield encode(service, renamed(entry, ownId, newId));
+  for await (const entry of originals(service, state, outline))
+    yield encodeLike(service, state, renamed(entry, ownId, newId));
 }
 
 /** @returns the lock of the run */

@@ -56,7 +56,11 @@ export interface Service {
   /** Only a client has codecs. */
   readonly codec?:
     | {
+        readonly coversAll: boolean;
+        /** For the data or the journal of a run that exists. */
         encode(value: object): Promise<object>;
+        /** For the data of a new run, a signal, a request or a result. */
+        encodeShared(value: object): Promise<object>;
         decode(value: Json | undefined): Promise<Json | undefined>;
       }
     | undefined;

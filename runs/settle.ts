@@ -37,7 +37,7 @@ import { planRetry } from "./retry.js";
 import { keptChildren } from "./rewind/children.js";
 import { carryOut } from "./rewind/rewind.js";
 import type { Service } from "./service.js";
-import { checkReadable, encode, hasEnded } from "./states.js";
+import { checkReadable, encodeLike, encodeShared, hasEnded, staysOpen } from "./states.js";
 
 export interface SettleOptions extends Omit<RewindOptions, "dropsSignals"> {
   /** An operation, or the name of a step or an activity. */
@@ -50,8 +50,9 @@ const mayHaveEffect = "An attempt that has begun may still have its effect. Sett
 /** @throws `not_found`, `not_ready`, `ended`, `encoded`, `bad_request`, `too_large`, `busy` */
 export async function settle(service: Service, id: string, given: SettleOptions): Promise<RetryOut> {
   await checkCluster(service, "A step can be settled");
-  const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
-  const effects = await withRepairedRun(service, id, options, async (seen) => {
+  const asked = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
+  const effects = await withRepairedRun(service, id, asked, async (seen) => {
+    const options = { ...asked, outcome: await outcomeFor(service, seen, asked.outcome) };
     const { run, done, status } = seen;
     checkReadable(service, seen);
     if (run && !hasEnded(seen)) {
@@ -66,7 +67,13 @@ export async function settle(service: Service, id: string, given: SettleOptions)
     if (target) return keepOutcome(service, seen, { target, warning }, options);
     throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
   });
-  return repairOut(id, options, effects);
+  return repairOut(id, asked, effects);
+}
+
+/** A run without an envelope gets an encoded value. Its code is in a language that has no dates of this form. */
+async function outcomeFor(service: Service, { state }: Seen, outcome: Completion): Promise<Completion> {
+  if (!service.codec?.coversAll || !staysOpen(service, state)) return outcome;
+  return (await encodeShared(service, { ...outcome, dates: undefined })) as Completion;
 }
 
 async function settleStep(
@@ -195,7 +202,7 @@ async function keepOutcome(
   const effects = { Settled: settledOut(seen, target), Warnings: [mayHaveEffect, warning] };
   if (options.isDryRun || done === undefined || run === undefined) return effects;
   const repair = { ...newRepair(service, "settle", options), step: effects.Settled.Name };
-  const Data = await encode(service, {
+  const Data = await encodeLike(service, state, {
     ...done,
     [done.run ? "run" : "ran"]: withOutcome(run, target, options.outcome, repair.t),
   });
@@ -205,5 +212,5 @@ async function keepOutcome(
 }
 
 async function resultOf(service: Service, task: string, outcome: Completion): Promise<CloseItem> {
-  return { Chan: resultChannel(task), Value: await encode(service, outcome) };
+  return { Chan: resultChannel(task), Value: await encodeShared(service, outcome) };
 }

@@ -18,7 +18,7 @@ import type { Service } from "./service.js";
 import { taken } from "./start.js";
 import {
   create,
-  encode,
+  encodeShared,
   endedError,
   endedForSender,
   getChannel,
@@ -160,7 +160,7 @@ export async function startAndTellInRounds(service: Service, call: StartAndTell)
   const { id } = call.run;
   const Chan = inboxChannel(id, call.inbox);
   const letter = stamped(service, call);
-  const Data = await encode(service, letter);
+  const Data = await encodeShared(service, letter);
   const request = call.requestId && longFingerprint(`${Chan}\n${call.requestId}`);
   // The start closes it, so that a try that runs at the same moment does not send the message too.
   const receipt = request && `${id}/~by/${request.slice(0, 24)}`;
@@ -197,7 +197,7 @@ export async function startAndTellInRounds(service: Service, call: StartAndTell)
 async function firstStateOf(service: Service, call: StartAndTell, letter: object, receipt: string | undefined) {
   const { run, inbox, callback } = call;
   const data = withMessage(run.data, inboxChannel(splitId(run.id).id, inbox), letter as Json);
-  const state = firstState(run, await encode(service, data), callback);
+  const state = firstState(run, await encodeShared(service, data), callback);
   const Chan = inboxChannel(run.id, inbox);
   return {
     ...state,

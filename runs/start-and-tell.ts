@@ -15,7 +15,7 @@ import { replacing } from "./restart.js";
 import type { Service } from "./service.js";
 import { startAndTellInRounds } from "./several-requests.js";
 import { taken } from "./start.js";
-import { encode, endedForSender, hasEnded, seeState, stateOf, unless } from "./states.js";
+import { encodeShared, endedForSender, hasEnded, seeState, stateOf, unless } from "./states.js";
 import { stamped, type StartAndTell } from "./tell.js";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
@@ -52,8 +52,12 @@ async function send(service: Service, call: StartAndTell, replaced: Seen | undef
   const Chan = inboxChannel(run.id, inbox);
   const received = replaced ? unreadIn(replaced) : [];
   const body = {
-    ...firstState(run, await encode(service, received.length > 0 ? { ...run.data, received } : run.data), callback),
-    Send: { Chan, Data: await encode(service, stamped(service, call)), Buffer: lettersMax },
+    ...firstState(
+      run,
+      await encodeShared(service, received.length > 0 ? { ...run.data, received } : run.data),
+      callback,
+    ),
+    Send: { Chan, Data: await encodeShared(service, stamped(service, call)), Buffer: lettersMax },
     ...(replaced && { ...(await replacing(service, replaced)), Inherit: inboxPrefix(run.id) }),
   };
   // The signals in the data of a run are handed on only if that data is still the same.

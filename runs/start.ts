@@ -22,7 +22,7 @@ import { inputOf } from "../protocol/summary.js";
 import { predicted } from "./definitions.js";
 import { readRun } from "./read.js";
 import type { Service } from "./service.js";
-import { create, encode, seeRun, withInput } from "./states.js";
+import { create, encodeShared, seeRun, withInput } from "./states.js";
 
 export interface Start extends StartBody {
   readonly StartAt?: number | undefined;
@@ -39,7 +39,7 @@ export async function startRun(
 ): Promise<{ isCreated: boolean; run: RunOut }> {
   const run = await newRun(service, id, start);
   const { request } = run.data;
-  const state = firstState(run, await encode(service, run.data), start.Callback);
+  const state = firstState(run, await encodeShared(service, run.data), start.Callback);
   const isCreated = await create(service, id, state, start.requestId);
   if (!isCreated) {
     const seen = await seeRun(service, id).catch((error: unknown) => {

@@ -2,6 +2,7 @@
  * The requests about states and channels that the functions of this folder make, and the reading of a run from its state.
  */
 import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut, StatesOut } from "../protocol/answers.js";
+import { encodedMark } from "../protocol/encoded-values.js";
 import type { ErrorCode } from "../protocol/errors.js";
 import { isDoneData } from "../protocol/format.js";
 import { objectionToChange, type Change } from "../protocol/internal.js";
@@ -112,6 +113,21 @@ export async function workersOf(service: Service, prefix: string): Promise<reado
 
 export function encode(service: Service, value: object): Promise<object> {
   return service.codec?.encode(value) ?? Promise.resolve(value);
+}
+
+export function encodeShared(service: Service, value: object): Promise<object> {
+  return service.codec?.encodeShared(value) ?? Promise.resolve(value);
+}
+
+/** Encodes the data or the journal that replaces that of `state`, or that a fork copies from it. */
+export function encodeLike(service: Service, state: StateOut, value: object): Promise<object> {
+  return staysOpen(service, state) ? Promise.resolve(value) : encode(service, value);
+}
+
+/** Whether the run has no envelope and must not get one, because a host or a node may execute it. Its values are encoded singly. */
+export function staysOpen({ codec }: Service, { Data }: StateOut): boolean {
+  if (codec === undefined || isEnvelope(Data) || (isDoneData(Data) && isEnvelope(Data.ran))) return false;
+  return codec.coversAll || JSON.stringify(Data).includes(encodedMark);
 }
 
 export function decode(service: Pick<Service, "codec">, value: Json | undefined): Promise<Json | undefined> {

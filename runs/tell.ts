@@ -10,7 +10,7 @@ import { lettersMax, type Letter } from "../protocol/run.js";
 import type { NewRun } from "../protocol/start.js";
 import { see } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { encode, endedForSender, noRun, stateOf, unless } from "./states.js";
+import { encodeShared, endedForSender, noRun, stateOf, unless } from "./states.js";
 import { channelPath } from "../protocol/paths.js";
 
 export interface Message {
@@ -34,7 +34,7 @@ export interface StartAndTell extends Omit<Message, "isForAnyState"> {
 export async function tell(service: Service, id: string, message: Message): Promise<void> {
   const { inbox, requestId, isForAnyState } = message;
   const Chan = inboxChannel(id, inbox);
-  const Data = await encode(service, stamped(service, message));
+  const Data = await encodeShared(service, stamped(service, message));
   // The end is the first case, so that a run that has ended gets no message.
   const ended: CaseBody = { Op: 1, Chan: resultChannel(id) };
   // The sender needs no codec for the data of the run.

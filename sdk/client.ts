@@ -42,7 +42,7 @@ export type { AnyChannel, CloseOptions, ListChannelsOptions, SelectOptions, Wait
 export { systemClock } from "./client/clock.js";
 export type { Clock } from "./client/clock.js";
 export { encrypted, packed } from "./values/codec.js";
-export type { Codec, Codecs } from "./values/codec.js";
+export type { Codec, Codecs, EncryptionOptions } from "./values/codec.js";
 export type { CollectOptions } from "./client/collect.js";
 export { durationMs } from "./client/duration.js";
 export type { Duration } from "./values/duration.js";
@@ -245,7 +245,8 @@ export function createClient(options: ClientOptions | string): Client {
   const transport = new Transport(given, given.interceptors);
   const requester = new Requester(transport);
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
-  const calls = { ...stateCalls(requester), ...channelCalls(requester) };
+  const codecs = codecList(given.codec);
+  const calls = { ...stateCalls(requester), ...channelCalls(requester, codecs) };
   const tokenName = tokenNameOf(requester, Boolean(given.token));
   const store = valueStoreOver(transport, given.namespace);
   const access: Access = {
@@ -253,7 +254,7 @@ export function createClient(options: ClientOptions | string): Client {
     calls,
     requester,
     clock: transport.clock,
-    codecs: codecList(given.codec),
+    codecs,
     store,
     histories: new Histories(
       pageReader(() => access),
@@ -265,7 +266,7 @@ export function createClient(options: ClientOptions | string): Client {
   };
   const all = {
     ...calls,
-    ...takeCalls(calls, transport.clock),
+    ...takeCalls(calls, transport.clock, codecs),
     ...eventCalls(requester),
     ...operationCalls(requester),
     ...processCalls(access),

@@ -166,6 +166,7 @@ export class TestCluster {
   newClient(options: Partial<ClientOptions> = {}): Client {
     const awaited = (codec: Codec): Codec => ({
       name: codec.name,
+      covers: codec.covers,
       encode: (text) => this.#hold(() => codec.encode(text)),
       decode: (bytes) => this.#hold(() => codec.decode(bytes)),
     });

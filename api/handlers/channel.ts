@@ -24,6 +24,7 @@ import { closeValue, parseBuffer } from "../wire/parts.js";
 import { afterMs } from "../wire/times.js";
 import { checkFeature } from "../features.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
+import { refusePlainValues } from "../plain-values.js";
 import { channelOut } from "../wire/answers.js";
 
 export async function makeChan(exchange: Exchange): Promise<Reply> {
@@ -44,6 +45,7 @@ export async function closeChan(exchange: Exchange): Promise<Reply> {
 /** 201 is for a channel that PUT has made. Closing an unknown channel also creates it, but answers 200. */
 async function changed(exchange: Exchange, command: Extract<Command, { kind: "make" | "close" }>): Promise<Reply> {
   await reachMinIndex(exchange);
+  await refusePlainValues(exchange, command);
   const committed = await submit(exchange, command);
   const { answer, repeated } = accepted(committed);
   const status = command.kind === "make" && answer.created && repeated !== true ? 201 : 200;

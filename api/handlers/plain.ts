@@ -22,6 +22,7 @@ import {
 import type { Exchange, Reply } from "../exchange.js";
 import { checkNewFields } from "../features.js";
 import { largeBytesMin } from "../memory/unsent.js";
+import { refusePlainValues } from "../plain-values.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { parseCases, parseMakes, valueData } from "../wire/parts.js";
@@ -83,6 +84,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   await checkNewFields(api.node, command);
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
+  await refusePlainValues(exchange, command);
   const committed =
     waitMs === 0
       ? await submit(exchange, command)

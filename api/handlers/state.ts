@@ -30,6 +30,7 @@ import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
 import { translated } from "../earlier-limits.js";
 import { checkFeature, checkNewFields } from "../features.js";
+import { refusePlainValues } from "../plain-values.js";
 import { withRunTraits } from "../run-traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
@@ -73,6 +74,7 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Prom
   const leaseMs = msOf(query, "lease");
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
+  await refusePlainValues(exchange, command);
   await giveWay(exchange);
   const worker = workerOf(exchange.req);
   // A patch without a lock can only correct a callback, and the engine refuses a correction that names a worker.

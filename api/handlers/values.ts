@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream/promises";
 import type { ValueStore } from "../../cluster/node.js";
+import { encodedMark } from "../../protocol/encoded-values.js";
 import { SlctError } from "../../protocol/errors.js";
 import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
 import { isNamespace } from "../../protocol/names.js";
@@ -69,6 +70,9 @@ async function* checkedBody(req: IncomingMessage, sha256: string, life: AbortCon
 
 export async function getValue(exchange: Exchange): Promise<undefined> {
   const { api, caller, params, req, res } = exchange;
+  // After this status a worker of 0.4.0 releases the run, and its log has the message.
+  if (params["key"] === encodedMark)
+    throw new SlctError("not_found", "This value is encoded, and is in no store. Upgrade the program that reads it.");
   const key = parseKey(params["key"] ?? "");
   if (key === undefined)
     throw new SlctError("bad_id", "This is not the key of a large value. A reference has its key in $slct.");

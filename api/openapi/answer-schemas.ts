@@ -1973,6 +1973,10 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               description: "Its worker applies a schema, which can convert or refuse an input.",
               type: "boolean",
             },
+            RequireCodec: {
+              description: "The nodes refuse values for its runs that no codec has encoded.",
+              type: "boolean",
+            },
             Limits: {
               type: "array",
               items: {
@@ -2531,7 +2535,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     required: ["HasStore"],
   },
   Sweep: {
-    description: "The response of `POST /value/sweep`. It counts only the values that this cluster has stored.",
+    description:
+      "The response of `POST /value/sweep`. It counts only the values that this cluster has stored or takes over.",
     type: "object",
     properties: {
       Needed: {

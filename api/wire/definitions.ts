@@ -24,6 +24,7 @@ export function definitionOf(Type: string, body: Body): DefinitionOut {
     Timeout: body.Timeout == null ? undefined : spanMs(body.Timeout, "Timeout", countMax) / 1000,
     Priority: parseTraits({ Priority: body.Priority }).priority || undefined,
     Schema: body.Schema || undefined,
+    RequireCodec: body.RequireCodec || undefined,
     Limits,
   };
 }

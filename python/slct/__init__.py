@@ -11,6 +11,7 @@ from . import _star_import
 from ._answers import Attempt, ChangedRuns, ChannelInfo, Dropped, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
+from ._codec import Codec, encrypted
 from ._embedded import Embedded, embed
 from ._errors import Failure, SlctError
 from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall
@@ -61,6 +62,7 @@ __all__ = [
     "Child",
     "Client",
     "ClientCall",
+    "Codec",
     "Debounce",
     "Done",
     "Dropped",
@@ -107,6 +109,7 @@ __all__ = [
     "current_step",
     "defer",
     "embed",
+    "encrypted",
     "free",
     "inbox",
     "info",

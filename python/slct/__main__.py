@@ -38,7 +38,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return BAD_MODULE
     try:
         # What the workflows print must not get into the report.
-        with redirect_stdout(sys.stderr), Client(options.endpoints, namespace=options.namespace) as client:
+        client = Client(options.endpoints, namespace=options.namespace, codec=getattr(module, "codec", None))
+        with redirect_stdout(sys.stderr), client:
             filters = {"types": options.type, "ignore": options.ignore, "samples": options.samples}
             report = check(client, workflows=workflows, batches=getattr(module, "batches", ()), **filters)
     except (SlctError, TypeError, RuntimeError) as error:
@@ -53,7 +54,9 @@ def _parser() -> argparse.ArgumentParser:
     command = parser.add_subparsers(dest="command", required=True).add_parser(
         "check", help="replay the stored runs with new code", description="Exits with 1 if a run would break."
     )
-    command.add_argument("file", metavar="FILE", help="a file or a module with the list `workflows`")
+    command.add_argument(
+        "file", metavar="FILE", help="a file or a module with the list `workflows`, and perhaps `codec`"
+    )
     command.add_argument("--type", action="append", default=[], metavar="NAME", help="check only this workflow")
     command.add_argument("--ignore", action="append", default=[], metavar="NAME", help="leave this workflow out")
     command.add_argument("--samples", type=int, metavar="N", help="replay so many completed runs (default: 100)")

@@ -8,13 +8,18 @@ from ._workflows.inputs import default_at, sent_as
 
 
 class ActivityLimits:
-    def __init__(self, concurrency: Limits, rate: Limits) -> None:
+    def __init__(self, concurrency: Limits, rate: Limits, require_codec: bool) -> None:
+        self._require_codec = require_codec
         self._by_kind = {"concurrency": listed_limits(concurrency), "rate": listed_limits(rate)}
+
+    @property
+    def reads_input(self) -> bool:
+        return any(one.key or one.weight for listed in self._by_kind.values() for one in listed)
 
     def declare(self, activity: str, accepts: Any) -> dict[str, Any]:
         """The body of the definition. Raises TypeError if a limit names a field that the type `accepts` lacks."""
         limits = [_write(kind, one, accepts) for kind, listed in self._by_kind.items() for one in listed]
-        return {"Activity": activity, "Limits": limits}
+        return {"Activity": activity, "Limits": limits, **given(RequireCodec=self._require_codec or None)}
 
 
 def _write(kind: str, limit: Limit, accepts: Any) -> dict[str, Any]:

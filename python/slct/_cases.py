@@ -6,9 +6,11 @@ from dataclasses import InitVar, dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
+from ._codecs import Codecs
 from ._decode import decode
 from ._encode import encode
 from ._errors import SlctError
+from ._forms import is_encoded_for_channel
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
 from ._workflows.execution import branch_for, must_be_awaited
 
@@ -176,7 +178,7 @@ def write_case(case: Case, namespace: Namespace, elapsed: float) -> dict[str, An
         After=None if case.after is None else milliseconds(case.after - elapsed),
         At=case.at,
     )
-    return {**wire, "Data": case.data} if case.op == "send" else wire
+    return {**wire, "Data": namespace.codecs.encode_for_channel(case.data)} if case.op == "send" else wire
 
 
 def write_need(need: Need, namespace: Namespace) -> dict[str, Any]:
@@ -187,13 +189,15 @@ def write_need(need: Need, namespace: Namespace) -> dict[str, Any]:
     )
 
 
-def read_result(case: Case, wire: Mapping[str, Any]) -> Received:
+def read_result(codecs: Codecs, case: Case, wire: Mapping[str, Any]) -> Received:
     value, ok = wire.get("Data"), wire["Ok"]
     if case.op == "take":
         return Received(Place(PLACE_PREFIX + wire["Select"]), ok)
     if case.op == "send" and not ok:
         raise SlctError("closed", f"Channel {case.chan} is closed")
     try:
+        if codecs or is_encoded_for_channel(value):
+            value = codecs.decode(value)
         return Received(decode(value, case.returns, "value") if ok else value, ok)
     except SlctError as error:
         # The value has left its channel, so the caller must be able to get it.

@@ -67,14 +67,14 @@ def settle(
     if error is None:
         outcome = {"Value": (yield from sending.write(pack(value, "value", f"The value of step {step}")))}
     else:
-        outcome = {"Error": _error_body(error)}
+        outcome = {"Error": namespace.codecs.encode_error(_error_body(error))}
     body = outcome | given(Step=step, Reason=reason, DryRun=dry_run) | _flags(Force=force)
     return (yield from _repair(namespace, id, "settle", body, request_id, sending))
 
 
-def _error_body(error: str | Exception) -> object:
+def _error_body(error: str | Exception) -> dict[str, Any]:
     if isinstance(error, str):
-        return error
+        return {"Message": error}
     code, message = describe(error)
     main = main_error(error)
     details = encode(main.details, "details") if isinstance(main, Failure) else None
@@ -176,7 +176,8 @@ def change_runs(
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
     if labels is not None and not labels:
         raise SlctError("bad_request", "labels is empty, so it would match every run. Leave it out if you mean that")
-    sending = Sending(namespace)
+    sending = Sending(namespace, type)
+    signal = pack(data, "data", f"The signal {inbox}")
     body = given(
         Type=None if type is None else namespace.whole(type),
         Prefix=None if prefix is None else namespace.whole(prefix),
@@ -184,8 +185,8 @@ def change_runs(
         Labels=encode(labels, "labels"),
         CodeVersion=None if version is None else str(version),
         Inbox=inbox,
-        Data=(yield from sending.write(pack(data, "data", f"The signal {inbox}"))),
-        Headers=encode(headers, "headers"),
+        Data=(yield from sending.write(signal)) if verb == "tell" or data is not None else None,
+        Headers=namespace.codecs.encode_headers(encode(headers, "headers")),
         From=from_,
         Reason=reason,
         DryRun=dry_run,

@@ -6,6 +6,7 @@ from typing import Any, Literal
 from . import _cases
 from ._answers import ChannelInfo, read
 from ._cases import Case, Received, Selected, read_result, write_case
+from ._codecs import stored_error
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
@@ -27,7 +28,7 @@ def select(namespace: Namespace, choice: Literal["random", "order"] = "random", 
         receives = {one["Chan"]: at for at, one in enumerate(body(0)["Cases"]) if one["Op"] == "recv" and "Chan" in one}
         result = (yield Request("POST", "/select", body=body, wait=math.inf, receives=receives)).body
     tag = list(cases)[result["Case"]]
-    received = read_result(cases[tag], result)
+    received = read_result(namespace.codecs, cases[tag], result)
     return Selected(tag, received.value, received.ok)
 
 
@@ -36,15 +37,16 @@ def send(
 ) -> Call[None]:
     """Waits until a receiver or the buffer takes the value. Raises `not_ready` after `timeout`, and `closed`."""
     case, path = _cases.send(chan, value), namespace.path("channel", chan, "send")
-    answer = yield Request("POST", path, body={"Data": case.data}, headers=once(request_id), wait=seconds(timeout))
-    read_result(case, answer.body)
+    body = {"Data": namespace.codecs.encode_for_channel(case.data)}
+    answer = yield Request("POST", path, body=body, headers=once(request_id), wait=seconds(timeout))
+    read_result(namespace.codecs, case, answer.body)
 
 
 def recv(namespace: Namespace, chan: str, returns: Any = Any, *, timeout: Duration | None = None) -> Call[Received]:
     """Waits for a value, and converts it to the type `returns`. Raises `not_ready` after `timeout`."""
     path = namespace.path("channel", chan, "recv")
     answer = yield Request("POST", path, wait=seconds(timeout), receives={namespace.whole(chan): 0})
-    return read_result(_cases.recv(chan, returns), answer.body)
+    return read_result(namespace.codecs, _cases.recv(chan, returns), answer.body)
 
 
 def make_channel(namespace: Namespace, chan: str, buffer: int) -> Call[None]:
@@ -67,7 +69,8 @@ def close_channel(
     """
     keep_ms = milliseconds(keep_for)
     keep = given(KeepFor=None if keep_ms is None else f"{keep_ms}ms")
-    yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=encode(value, "value")) | keep)
+    written = None if value is None else namespace.codecs.encode_for_channel(encode(value, "value"))
+    yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=written) | keep)
 
 
 def delete_channel(namespace: Namespace, chan: str) -> Call[None]:
@@ -77,7 +80,7 @@ def delete_channel(namespace: Namespace, chan: str) -> Call[None]:
 
 def resolve(namespace: Namespace, promise: str, value: object = None) -> Call[None]:
     """Resolves the promise of a workflow that has this `id`. Raises `closed` if it is settled already."""
-    sending = Sending(namespace)
+    sending = Sending(namespace, promise)
     written = yield from sending.write(pack(value, "value", "The value of a promise"))
     yield from sending.send(_settling(namespace, promise, {"value": written}))
 
@@ -88,7 +91,8 @@ def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Ca
     code, message = describe(error)
     main = main_error(error)
     details = encode(main.details, "details") if isinstance(main, Failure) else None
-    yield _settling(namespace, promise, {"error": given(message=message, code=code, details=details)})
+    written = namespace.codecs.encode_error(given(Message=message, Code=code, Details=details))
+    yield _settling(namespace, promise, {"error": stored_error(written)})
 
 
 def _settling(namespace: Namespace, promise: str, outcome: dict[str, Any]) -> Request:

@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec,
 
 from . import _background, _changes, _channels, _runs, _schedules, _takes
 from ._answers import RetryPlan
+from ._codec import Codec
+from ._codecs import Codecs
 from ._errors import SlctError
 from ._interceptors import Hooks, Interceptor
 from ._receives import Receive, Receives
@@ -70,6 +72,7 @@ class BaseClient:
         verify: Verify = None,
         retry_for: Duration = 30,
         interceptors: Sequence[Interceptor] = (),
+        codec: Codec | Sequence[Codec] | None = None,
     ) -> None:
         """The constructor makes no request.
 
@@ -83,11 +86,14 @@ class BaseClient:
                 public authorities or SSL_CERT_FILE, and NODE_EXTRA_CA_CERTS.
             retry_for: How long a request is tried while no node serves it. A call that waits has up to 40 s more.
             interceptors: Their hook `client` wraps the calls of this client. A worker has a list of its own.
+            codec: Encodes the values of this client and of its workers, such as `slct.encrypted(key)`. In a list, the
+                first codec writes and all of them read.
         """
         if seconds(retry_for) == 0:
             raise SlctError("bad_request", "retry_for must be more than 0: it includes the first attempt")
         settings = read_settings(endpoints, namespace, token, verify, os.environ)
-        self._namespace = Caller(settings.namespace and f"{settings.namespace}:", Hooks(interceptors).client)
+        prefix = settings.namespace and f"{settings.namespace}:"
+        self._namespace = Caller(prefix, Hooks(interceptors).client, codecs=Codecs(codec))
         self._verify = verify
         self._transport = Transport(settings, seconds(retry_for))
         self._receives_by_pid: dict[int, Receives] = {}
@@ -225,7 +231,7 @@ class Client(BaseClient):
         It converts the value to the type `returns`. You can pass any other value of these calls too, and get it with
         its bytes restored. Raises `bad_answer` if the store lacks the value or has damaged it.
         """
-        return self._drive(_runs.read_value(shown, returns, "value"))
+        return self._drive(_runs.read_value(self._namespace, shown, returns, "value"))
 
     def run(self, id: str) -> "Run":
         """Returns the handle of the run with this ID, such as `order/17`. It makes no request."""
@@ -353,7 +359,7 @@ class Run(Generic[Out]):
         """Yields the values of a stream from the offset `from_` on, as the type `returns`, until the run has ended.
 
         With `follow=False` it ends after the values that are stored now. To continue, also pass the `run` of the last
-        value. Raises `not_found` if that run is gone, and `encoded` if it has a codec.
+        value. Raises `not_found` if that run is gone, and `encoded` if the client lacks its codec.
         """
         reader = Reader(self.client._namespace, self.id, name, from_, run, follow)
         while not reader.is_over:
@@ -466,7 +472,7 @@ class AsyncClient(BaseClient):
     async def get_value(self, shown: object, returns: Any = Any) -> Any: ...
     async def get_value(self, shown: object, returns: Any = Any) -> Any:
         """As `Client.get_value`."""
-        return await self._drive(_runs.read_value(shown, returns, "value"))
+        return await self._drive(_runs.read_value(self._namespace, shown, returns, "value"))
 
     def run(self, id: str) -> "AsyncRun":
         """The handle of the run with this ID, such as `order/17`. It makes no request."""

@@ -12,6 +12,9 @@ from typing import Any
 
 MARK = "$slct"
 
+# No store has this key. Programs of 0.4.0 take an encoded value for a large one, and so never give it to the code.
+ENCODED_MARK = f"slctv1~encoded~~0~{'0' * 24}~{'0' * 64}"
+
 _KEY = re.compile(r"slctv1~[\w.-]{1,64}~[\w.-]{0,40}~\d{1,15}~[0-9a-f]{24}~[0-9a-f]{64}", re.ASCII)
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
@@ -23,7 +26,7 @@ def to_json(value: Any) -> bytes:
 def is_reference(value: Any) -> bool:
     if not isinstance(value, dict) or not isinstance(key := value.get(MARK), str):
         return False
-    return type(value.get("bytes")) in (int, float) and _KEY.fullmatch(key) is not None
+    return type(value.get("bytes")) in (int, float) and _KEY.fullmatch(key) is not None and key != ENCODED_MARK
 
 
 def is_bytes(value: Any) -> bool:
@@ -34,8 +37,18 @@ def is_escaped(value: Any) -> bool:
     return isinstance(value, dict) and value.get(MARK) == "escaped" and isinstance(value.get("json"), str)
 
 
+def is_encoded(value: Any) -> bool:
+    if not isinstance(value, dict) or value.get(MARK) != ENCODED_MARK:
+        return False
+    return isinstance(value.get("codec"), str) and isinstance(value.get("base64"), str)
+
+
+def is_encoded_for_channel(value: Any) -> bool:
+    return isinstance(value, dict) and value.get(MARK) == "encoded" and is_encoded(value.get("value"))
+
+
 def is_form(value: dict[str, Any]) -> bool:
-    return MARK in value and (is_reference(value) or is_bytes(value) or is_escaped(value))
+    return MARK in value and (is_reference(value) or is_bytes(value) or is_escaped(value) or is_encoded(value))
 
 
 def write_bytes(content: bytes | bytearray | memoryview) -> dict[str, str]:

@@ -3,12 +3,23 @@
 import hashlib
 import json
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ._codecs import Codecs
 from ._encode import encode_with_forms
 from ._errors import SlctError
-from ._forms import MARK, forms_in, hash_in, is_bytes, references_in, revive, to_json, write_bytes
+from ._forms import (
+    MARK,
+    forms_in,
+    hash_in,
+    is_bytes,
+    is_encoded_for_channel,
+    references_in,
+    revive,
+    to_json,
+    write_bytes,
+)
 from ._request import Answer, Call, Namespace, Request, given
 
 MEBIBYTE = 1024 * 1024
@@ -38,6 +49,8 @@ class Large:
     content: bytes = field(repr=False)
     is_binary: bool
     sha256: str
+    # The codec that has made `content` of the JSON text.
+    codec: str | None = None
 
     @property
     def subject(self) -> str:
@@ -47,7 +60,16 @@ class Large:
         """Its JSON, for nodes without a store."""
         return write_bytes(self.content) if self.is_binary else json.loads(self.content)
 
+    def encoded(self, codecs: Codecs) -> "Large":
+        """The value as the store gets it."""
+        if codecs.writer is None:
+            return self
+        content = codecs.writer.encode(to_json(self.inline()) if self.is_binary else self.content)
+        return replace(_large(self.what, self.size, content, False), codec=codecs.writer.name)
+
     def reference(self, key: str) -> dict[str, Any]:
+        if self.codec is not None:
+            return {MARK: key, "bytes": len(self.content), "codec": self.codec}
         if self.is_binary:
             return {MARK: key, "bytes": len(self.content), "binary": True}
         # A character has at most 4 bytes.
@@ -71,6 +93,16 @@ def pack(value: object, path: str, what: str | None = None, inline_bytes_max: in
     # Escapes can make the JSON of a string much longer than the string.
     size = len(content) if len(content) > OBJECT_BYTES_MAX else _size_of(wire, content)
     return _large(what, _checked(size, what), content, False)
+
+
+def encode_packed(codecs: Codecs, packed: Any) -> Any:
+    """Takes a result of `pack`. The journal cannot store the changes of an encoded state, so that becomes large too."""
+    if isinstance(packed, Large):
+        return packed
+    content = to_json(packed)
+    if len(content) <= INLINE_BYTES_MAX:
+        return codecs.encode(packed)
+    return _large("The value", _size_of(packed, content), content, False)
 
 
 def _large(what: str, size: int, content: bytes, is_binary: bool) -> Large:
@@ -112,6 +144,7 @@ def upload(namespace: Namespace, large: Large) -> Call[dict[str, Any] | None]:
     """Returns the reference, or None if the nodes have no store."""
     if not (yield from _has_store()):
         return None
+    large = large.encoded(namespace.codecs)
     query = given(namespace=namespace.prefix.removesuffix(":") or None)
     transfer = len(large.content) / BYTES_PER_SECOND
     try:
@@ -133,10 +166,10 @@ def _has_store() -> Call[bool]:
         return False
 
 
-def download(reference: dict[str, Any]) -> Call[Any]:
+def download(codecs: Codecs, reference: dict[str, Any]) -> Call[Any]:
     """Raises `encoded`, and `bad_answer` if the store lacks the value or has damaged it."""
     key = reference[MARK]
-    if "codec" in reference:
+    if "codec" in reference and not codecs.has(reference["codec"]):
         raise SlctError("encoded", f"The codec {reference['codec']} hides the large value {key}")
     transfer = min(max(0, reference["bytes"]), OBJECT_BYTES_MAX) / BYTES_PER_SECOND
     try:
@@ -148,6 +181,8 @@ def download(reference: dict[str, Any]) -> Call[Any]:
         raise SlctError("bad_answer", f"A large value is missing. {error.message}") from None
     if hashlib.sha256(content).hexdigest() != hash_in(reference):
         raise SlctError("bad_answer", f"The large value {key} is damaged in the store: its hash is wrong")
+    if "codec" in reference:
+        return revive(codecs.decode_bytes(reference["codec"], content))
     if reference.get("binary"):
         return content
     try:
@@ -156,29 +191,37 @@ def download(reference: dict[str, Any]) -> Call[Any]:
         raise SlctError("bad_answer", f"The large value {key} cannot be read: {error}") from None
 
 
-def receive(wire: Any) -> Call[Any]:
+def receive(codecs: Codecs, wire: Any) -> Call[Any]:
     """The value that this JSON of the service stands for."""
+    if is_encoded_for_channel(wire):
+        return codecs.decode(wire)
+    wire = codecs.decode(wire)
     downloaded = {}
     for reference in references_in(wire):
-        downloaded[reference[MARK]] = yield from download(reference)
+        downloaded[reference[MARK]] = yield from download(codecs, reference)
     return revive(wire, downloaded)
 
 
 class Sending:
     """The values of one request of a client."""
 
-    def __init__(self, namespace: Namespace) -> None:
+    def __init__(self, namespace: Namespace, id: str | None = None) -> None:
+        """`id` is that of the run which gets the values, or of one of its channels."""
         self._namespace = namespace
+        self._id = id
+        self.codecs = namespace.codecs
         self._inline: list[Large] = []
 
     def write(self, packed: Any) -> Call[Any]:
         """The JSON for the request. `packed` is a result of `pack`."""
         if not isinstance(packed, Large):
-            return packed
+            return self.codecs.encode(packed)
+        if self._id is not None and self.codecs.writer is None:
+            yield from _check_definition(self._namespace, self._id)
         if (reference := (yield from upload(self._namespace, packed))) is not None:
             return reference
         self._inline.append(packed)
-        return packed.inline()
+        return self.codecs.encode(packed.inline())
 
     def send(self, request: Request) -> Call[Answer]:
         """A refusal for its size names the value, its size, and what to do."""
@@ -188,6 +231,20 @@ class Sending:
             if error.status != 413 or not self._inline:
                 raise
             raise without_store(max(self._inline, key=lambda one: one.size), error) from None
+
+
+def _check_definition(namespace: Namespace, id: str) -> Call[None]:
+    """A node refuses a plain value only after its upload, and the store would then keep it."""
+    workflow = id.partition("/")[0]
+    try:
+        definitions = (yield Request("GET", namespace.path("definition", workflow))).body["Definitions"]
+    except SlctError as error:
+        if error.status not in (400, 403, 404):
+            raise
+        return
+    if definitions and all(one.get("RequireCodec") for one in definitions):
+        message = f"{workflow} requires a codec, and this value is not encoded. Give the client a `codec`"
+        raise SlctError("bad_request", message, 400, {"reason": "codec_required"})
 
 
 def without_store(large: Large, refusal: SlctError) -> SlctError:

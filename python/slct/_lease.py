@@ -21,6 +21,7 @@ from ._queues import Requests
 from ._task import Task
 from ._transfers import Transfers
 from ._transport import Transport
+from ._workflows.coding import decode_if_possible
 
 log = logging.getLogger("slct.worker")
 
@@ -53,14 +54,15 @@ class Lease:
         self._requests = requests
         self._transport = transport
         self._transfers = transfers
+        self._codecs = transfers.codecs
         self._cancelled = threading.Event()
         self._task = Task(
             id=requests.namespace.local(wire["ID"]),
             activity=wire["Activity"],
             attempt=wire["Attempt"],
             idempotency_key=wire["IdempotencyKey"],
-            last_details=wire.get("LastDetails"),
-            headers=wire.get("Headers", {}),
+            last_details=decode_if_possible(self._codecs, wire.get("LastDetails")),
+            headers=self._codecs.decode(wire.get("Headers", {})),
             _cancelled=self._cancelled,
             _on_heartbeat=self._beat,
         )
@@ -124,8 +126,10 @@ class Lease:
         if self._wire.get("AwaitsBegin"):
             asyncio.wrap_future(self._execution.begun).add_done_callback(lambda _: self._has_begun.set())
         outcome = await asyncio.wrap_future(self._execution.ended)
-        large = outcome.body.get("Output")
-        return await self._upload(large) if isinstance(large, Large) else outcome
+        output = outcome.body.get("Output")
+        if isinstance(output, Large):
+            return await self._upload(output)
+        return Outcome("complete", {"Output": self._codecs.encode(output)}) if outcome.action == "complete" else outcome
 
     async def _download(self, input: Any) -> Any:
         left = (self._timeout_end - time.monotonic()) * DOWNLOAD_SHARE
@@ -243,7 +247,7 @@ class Lease:
         if self._wire.get("AwaitsBegin") and not self._has_begun.is_set():
             body["Begun"] = False
         if beat is not self._sent_beat and beat[1] is not None and not self._is_refused:
-            body["Details"] = beat[1]
+            body["Details"] = self._codecs.encode(beat[1])
         try:
             answer = await self._transport.send(self._requests.about(self._wire, "heartbeat", body, max(1, retry_for)))
         except SlctError as error:
@@ -279,7 +283,10 @@ class Lease:
 
     async def _send(self, outcome: Outcome) -> None:
         retry_for = max(REPORT_MIN, self._lease_end - time.monotonic())
-        answer = await self._transport.send(self._requests.about(self._wire, outcome.action, outcome.body, retry_for))
+        body = outcome.body
+        if "Error" in body:
+            body = {**body, "Error": self._codecs.encode_error(body["Error"])}
+        answer = await self._transport.send(self._requests.about(self._wire, outcome.action, body, retry_for))
         self.stored = outcome.action, answer.body["Status"]
 
 

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias, TypeVar
 from urllib.parse import quote
 
+from ._codecs import Codecs
 from ._encode import encode
 from ._errors import SlctError
 
@@ -87,6 +88,8 @@ class Namespace:
     """The run `order/17` of the namespace `shop` is `shop:order/17` in the service, and so it is with channels."""
 
     prefix: str
+    # Those of the client. Each call needs them together with the prefix.
+    codecs: Codecs = field(default_factory=Codecs, kw_only=True, compare=False)
 
     def whole(self, name: str) -> str:
         if not isinstance(name, str) or not name:

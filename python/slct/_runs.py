@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any, Literal, TypeAlias
 
 from ._answers import Record, RunInfo, StatusFilter, read
+from ._codecs import Codecs, shown_error
 from ._decode import decode, decode_whole
 from ._encode import encode
 from ._errors import Failure, SlctError
@@ -89,12 +90,42 @@ def start(
     """
     workflow, version, returns = _target(workflow, version)
     run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
-    path, sending = caller.path("run", run_id), Sending(caller)
+    path, sending = caller.path("run", run_id), Sending(caller, run_id)
     with caller.intercept("start", run_id, input, headers) as sent:
-        body = _start_options(version, start_at, timeout, labels, priority, sent) | given(Activity=activity)
+        options = _start_options(version, start_at, timeout, labels, priority, _headers(caller.codecs, sent))
+        body = options | given(Activity=activity)
         body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"))
-        answer = yield from sending.send(Request("PUT", path, body=body))
-    return Started(run_id, answer.status == 201 or id is None, returns)
+        try:
+            is_created = (yield from sending.send(Request("PUT", path, body=body))).status == 201
+        except SlctError as error:
+            if (
+                error.code != "exists"
+                or not caller.codecs
+                or not (yield from _has_input(caller, run_id, body["Input"]))
+            ):
+                raise
+            return Started(run_id, False, returns)
+        if caller.codecs and not is_created and (yield from _has_input(caller, run_id, body["Input"])) is False:
+            raise SlctError("exists", f'"{run_id}" exists, and was started with another input', 409)
+    return Started(run_id, is_created or id is None, returns)
+
+
+def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:
+    """A node cannot compare encoded inputs. Returns None if the run has not kept its input, or cannot be read."""
+    try:
+        run = yield from _decoded(namespace, (yield Request("GET", namespace.path("run", id))).body)
+    except SlctError as error:
+        if error.code not in ("not_found", "forbidden"):
+            raise
+        return None
+    if "Input" not in run:
+        return None
+    stored = yield from receive(namespace.codecs, run["Input"])
+    return bool(stored == (yield from receive(namespace.codecs, input)))
+
+
+def _headers(codecs: Codecs, headers: Mapping[str, str] | None) -> Any:
+    return codecs.encode_headers(encode(headers, "headers"))
 
 
 def start_and_tell(
@@ -123,12 +154,12 @@ def start_and_tell(
     if id is None:
         raise TypeError("start_and_tell needs the key of the run as id")
     run_id = f"{workflow}/{id}"
-    path, sending = caller.path("run", run_id, "tell"), Sending(caller)
+    path, sending = caller.path("run", run_id, "tell"), Sending(caller, run_id)
     with (
         caller.intercept("start", run_id, input, headers) as of_start,
         caller.intercept("tell", run_id, data, headers) as of_signal,
     ):
-        first = _start_options(version, start_at, timeout, labels, priority, of_start)
+        first = _start_options(version, start_at, timeout, labels, priority, _headers(caller.codecs, of_start))
         packed = pack(input, "input", f"The input of {run_id}")
         body = (yield from _tell_body(sending, inbox, data, of_signal)) | given(Start=first, IfEnded=if_ended)
         first["Input"] = yield from sending.write(packed)
@@ -173,23 +204,49 @@ def _start_options(
         Timeout=None if timeout_ms is None else f"{timeout_ms}ms",
         Labels=encode(labels, "labels"),
         Priority=priority,
-        Headers=encode(headers, "headers"),
+        Headers=headers,
     )
 
 
 def _tell_body(sending: Sending, inbox: str, data: object, headers: Mapping[str, str] | None) -> Call[dict[str, Any]]:
-    body = {"Inbox": inbox, **given(Headers=encode(headers, "headers"))}
+    body = {"Inbox": inbox, **given(Headers=_headers(sending.codecs, headers))}
     return body | {"Data": (yield from sending.write(pack(data, "data", f"The signal {inbox}")))}
 
 
-def read_value(wire: Any, returns: Any, path: str) -> Call[Any]:
-    return decode((yield from receive(wire)), returns, path)
+def read_value(namespace: Namespace, wire: Any, returns: Any, path: str) -> Call[Any]:
+    return decode((yield from receive(namespace.codecs, wire)), returns, path)
+
+
+def _decoded(namespace: Namespace, run: dict[str, Any]) -> Call[dict[str, Any]]:
+    """A response about a run, with its values as a run without a codec has them."""
+    codecs = namespace.codecs
+    if not codecs:
+        return run
+    # A TypeScript worker encodes the whole data of its runs, so the node has shown no value.
+    while codecs.has(run.get("Codec", "")):
+        state = (yield Request("GET", namespace.path("state", namespace.local(run["ID"])))).body
+        if run["Status"] not in _ENDED or state["Version"] == run["Version"]:
+            run = {name: one for name, one in run.items() if name != "Codec"}
+            return codecs.decode(run) | _values_in(codecs, state["Data"])  # type: ignore[no-any-return]
+        run = (yield Request("GET", namespace.path("run", namespace.local(run["ID"])))).body
+    return codecs.decode(run)  # type: ignore[no-any-return]
+
+
+def _values_in(codecs: Codecs, stored: dict[str, Any]) -> dict[str, Any]:
+    """The fields of a response that are in the data of a run. A node has written that of a terminated run."""
+    if "codec" not in stored:
+        return {}
+    data = codecs.decode_envelope(stored)
+    run, end = data.get("run") or data.get("ran") or data, data.get("result", {})
+    holder = run.get("input", {}) if run.get("task") else run
+    values = {"Input": holder["input"]} if "input" in holder and "spilled" not in run else {}
+    return values | ({"Error": shown_error(end["error"])} if "error" in end else {"Output": end.get("value")})
 
 
 def get(namespace: Namespace, id: str) -> Call[RunInfo]:
     """Reads the run as it is now."""
     answer = yield Request("GET", namespace.path("run", id))
-    return read(RunInfo, answer.body, namespace)
+    return read(RunInfo, (yield from _decoded(namespace, answer.body)), namespace)
 
 
 def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None, declared: Any = Any) -> Call[Any]:
@@ -200,12 +257,13 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
     query: dict[str, Any] = {"until": "ended"}
     while True:
         answer = yield Request("GET", path, query, wait=left, limit=left + OVERTIME_MAX)
-        run = read(RunInfo, answer.body, namespace)
+        has_ended = answer.body["Status"] in _ENDED
+        run = read(RunInfo, (yield from _decoded(namespace, answer.body)) if has_ended else answer.body, namespace)
         left -= answer.elapsed
         if run.status in _ENDED and returns is Any:
-            return decode_whole((yield from receive(_output(run))), declared, "result")
+            return decode_whole((yield from receive(namespace.codecs, _output(run))), declared, "result")
         if run.status in _ENDED:
-            return (yield from read_value(_output(run), returns, "result"))
+            return (yield from read_value(namespace, _output(run), returns, "result"))
         if left <= 0 or (run.status == "paused" and run.problem):
             reason = run.problem.message if run.problem else run.paused_reason
             message = f"Run {id} is {run.status}" + (f": {reason}" if reason else "")
@@ -235,7 +293,7 @@ def tell(
 
     Calls with the same `request_id` store one signal. Raises `ended` if the run has ended.
     """
-    path, sending = caller.path("run", id, "tell"), Sending(caller)
+    path, sending = caller.path("run", id, "tell"), Sending(caller, id)
     with caller.intercept("tell", id, data, headers) as sent:
         body = yield from _tell_body(sending, inbox, data, sent)
         yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
@@ -254,9 +312,9 @@ def ask(
 ) -> Call[Any]:
     if isinstance(returns, int | float):
         raise TypeError(f"ask takes the type of the answer after the value. For a time limit, write timeout={returns}")
-    path, sending = caller.path("run", id, "ask"), Sending(caller)
+    path, sending = caller.path("run", id, "ask"), Sending(caller, id)
     with caller.intercept("tell", id, data, headers) as sent:
-        body = {"Name": name, **given(Headers=encode(sent, "headers"))}
+        body = {"Name": name, **given(Headers=_headers(caller.codecs, sent))}
         body["Data"] = yield from sending.write(pack(data, "data", f"The request {name}"))
         try:
             # An attempt that has no time left must say so, because this route waits by default.
@@ -264,10 +322,13 @@ def ask(
                 Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
             )
         except SlctError as error:
+            message = caller.codecs.decode_text(error.message)
             if error.code == "refused":
-                raise Failure(error.message, error.details.get("reason") or error.code) from None
+                raise Failure(message, error.details.get("reason") or error.code) from None
+            if message != error.message:
+                raise SlctError(error.code, message, error.status, error.details) from None
             raise
-        return (yield from read_value(answer.body["Data"], returns, "answer"))
+        return (yield from read_value(caller, answer.body["Data"], returns, "answer"))
 
 
 def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout: Duration | None) -> Call[Any]:
@@ -291,13 +352,15 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
 def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] = "full") -> Call[list[Record]]:
     """Reads everything that the run has done, oldest first. With `values="none"` the records have no values."""
     wires = yield from pages(namespace.path("run", id, "timeline"), {"values": values}, "Records", None)
-    return [read(Record, wire, namespace) for wire in wires]
+    decoded = namespace.codecs.decode(wires) if namespace.codecs else wires
+    return [read(Record, wire, namespace) for wire in decoded]
 
 
 def cancel(caller: Caller, id: str, reason: object = None) -> Call[None]:
     """Asks the workflow to stop, so that its compensations run. Raises `ended` if the run has ended otherwise."""
     with caller.intercept("cancel", id, reason):
-        yield Request("POST", caller.path("run", id, "cancel"), body=given(Reason=encode(reason, "reason")))
+        written = None if reason is None else caller.codecs.encode_for_channel(encode(reason, "reason"))
+        yield Request("POST", caller.path("run", id, "cancel"), body=given(Reason=written))
 
 
 def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[None]:

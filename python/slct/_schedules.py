@@ -205,7 +205,8 @@ def _ask(caller: Caller, name: str, verb: str, input: dict[str, Any] | None, tim
         key = str(uuid.uuid4())
     id, message = f"{_MESSAGES}/{key}", {"key": name, "handler": verb, "input": input}
     with caller.intercept("start", id, message, (input or {}).get("headers")) as headers:
-        body = given(CodeVersion=str(_MESSAGE_VERSION), Input=message, Headers=headers)
+        encoded = {**message, "input": _encode_plan(caller, input)} if verb == "set" and input else message
+        body = given(CodeVersion=str(_MESSAGE_VERSION), Input=encoded, Headers=caller.codecs.encode_headers(headers))
         yield Request("PUT", caller.path("run", id), body=body)
     try:
         return (yield from _runs.result(caller, id, Any, timeout))
@@ -220,6 +221,12 @@ def _ask(caller: Caller, name: str, verb: str, input: dict[str, Any] | None, tim
         problem = f"The change of the schedule {name} has got no answer, and stays in its queue"
         advice = "Does a worker have `scheduler=True`?"
         raise SlctError("not_ready", f"{problem}. {advice} ({error.message})", details=error.details) from None
+
+
+def _encode_plan(namespace: Namespace, plan: dict[str, Any]) -> dict[str, Any]:
+    """A host reads the rest of the plan."""
+    codecs = namespace.codecs
+    return {**plan, "input": codecs.encode(plan["input"]), **given(headers=codecs.encode_headers(plan.get("headers")))}
 
 
 def _state_of(namespace: Namespace, name: str) -> Call[dict[str, Any] | None]:

@@ -1,14 +1,16 @@
 """The uploads and downloads of a worker. Unlike those of a client, they outlast an outage. It runs in `_background`."""
 
 import asyncio
+import hashlib
 import logging
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, TypeVar
 
 from ._errors import SlctError
-from ._forms import MARK, hash_in, references_in, revive
+from ._forms import MARK, hash_in, is_encoded_for_channel, references_in, revive, to_json
 from ._large import Large, download, upload
 from ._request import Answer, Call, Namespace, Request, drive
 from ._transport import Transport
@@ -29,17 +31,24 @@ RECENT_MAX = 1000
 
 # What one run has put or got, by hash and form, the oldest first. A result often goes on to a child, an activity,
 # and the end of its run. Other runs upload their own, because that object may be deleted or lost by then.
-Recent = dict[tuple[str, bool], tuple[float, dict[str, Any]]]
+Recent = dict[tuple[str, bool, str | None], tuple[float, dict[str, Any]]]
 
 
-def _remember(recent: Recent | None, reference: dict[str, Any]) -> None:
+def _remember(recent: Recent | None, name: tuple[str, bool, str | None], reference: dict[str, Any]) -> None:
     if recent is None:
         return
-    name = hash_in(reference), bool(reference.get("binary"))
     recent.pop(name, None)
     recent[name] = time.monotonic(), reference
     if len(recent) > RECENT_MAX:
         del recent[next(iter(recent))]
+
+
+def _name_of(reference: dict[str, Any], value: Any) -> tuple[str, bool, str | None]:
+    """The key of an encoded value has the hash of what the codec has written."""
+    if "codec" not in reference:
+        return hash_in(reference), bool(reference.get("binary")), None
+    content = value if isinstance(value, bytes) else to_json(value)
+    return hashlib.sha256(content).hexdigest(), isinstance(value, bytes), reference["codec"]
 
 
 def is_lasting(error: SlctError) -> bool:
@@ -53,6 +62,7 @@ class Transfers:
     def __init__(self, transport: Transport, namespace: Namespace) -> None:
         self._transport = transport
         self._namespace = namespace
+        self.codecs = namespace.codecs
         self._turns = asyncio.Semaphore(TRANSFERS_MAX)
         self._has_warned = False
 
@@ -63,22 +73,28 @@ class Transfers:
 
         `gives_up` is asked after each failure. If it returns true, that failure is raised.
         """
-        at, reference = (recent or {}).get((large.sha256, large.is_binary), (0, None))
+        name = large.sha256, large.is_binary, self.codecs.writer.name if self.codecs.writer else None
+        at, reference = (recent or {}).get(name, (0, None))
         if reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
             return reference
         reference = await self._patiently(lambda: upload(self._namespace, large), gives_up)
         if reference is None:
-            return large.inline()
-        _remember(recent, reference)
+            return self.codecs.encode(large.inline())
+        _remember(recent, name, reference)
         return reference
 
     async def get(self, wire: Any, recent: Recent | None = None) -> Any:
         """The value that this JSON of the service stands for."""
+        if is_encoded_for_channel(wire):
+            return self.codecs.decode(wire)
+        wire = self.codecs.decode(wire)
         return revive(wire, {one[MARK]: await self._download(one, recent) for one in references_in(wire)})
 
     async def _download(self, reference: dict[str, Any], recent: Recent | None) -> Any:
-        value = await self._patiently(lambda: download(reference), lambda: False)
-        _remember(recent, reference)
+        value = await self._patiently(lambda: download(self.codecs, reference), lambda: False)
+        # A value with bytes inside is no JSON, and is uploaded again.
+        with suppress(TypeError):
+            _remember(recent, _name_of(reference, value), reference)
         return value
 
     async def _patiently(self, begin: Callable[[], Call[T]], gives_up: Callable[[], bool]) -> T:

@@ -79,7 +79,7 @@ class Worker:
         """The constructor makes no request.
 
         Args:
-            client: Gives the endpoints, the token and the namespace.
+            client: Gives the endpoints, the token, the namespace and the codec.
             workflows: All versions that the worker serves, at most 500. They need Python 3.11.
             schedules: The worker creates or changes these schedules when it starts.
             batches: The batches and debounces that the worker serves.
@@ -120,7 +120,7 @@ class Worker:
             settings = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
             namespace = settings.namespace or None
             options = given(Namespace=namespace, Concurrency=runs, Cached=cached, Lease=milliseconds(lease))
-            options |= given(Scheduler=scheduler or None)
+            options |= given(Scheduler=scheduler or None, Codec=bool(client._namespace.codecs) or None)
             definitions = Definitions(workflows, schedules, batches)
             fakes = read_fakes(steps or {})
             self._setup = Setup(definitions, settings, options, fakes, guard, self._hooks, self._metrics)
@@ -130,7 +130,13 @@ class Worker:
         self._is_signalled = False
 
     def activity(
-        self, queue: str, name: str | None = None, *, concurrency: Limits = None, rate: Limits = None
+        self,
+        queue: str,
+        name: str | None = None,
+        *,
+        concurrency: Limits = None,
+        rate: Limits = None,
+        require_codec: bool = False,
     ) -> Callable[[F], F]:
         """Registers a `def` or an `async def`, by default under its own name.
 
@@ -141,9 +147,14 @@ class Worker:
             concurrency: How many tasks may have started and not ended, over all workers.
             rate: How many tasks may start in a period, such as `"100/15m"`. With either option, the worker replaces
                 all stored limits of the activity when it starts. So `concurrency=[]` lifts them.
+            require_codec: The nodes refuse a task whose input no codec has encoded. It also replaces the stored limits.
         """
         check_type(queue, "queue")
-        limits = None if concurrency is None and rate is None else ActivityLimits(concurrency, rate)
+        is_defined = concurrency is not None or rate is not None or require_codec
+        limits = ActivityLimits(concurrency, rate, require_codec) if is_defined else None
+        if limits is not None and limits.reads_input and self._client._namespace.codecs.writer is not None:
+            advice = "Call the activity from a workflow that has this limit, or use slct.take"
+            raise TypeError(f"The nodes cannot read the key or the weight of a limit in an encoded input. {advice}")
 
         def register(function: F) -> F:
             key = encode(function.__name__ if name is None else name, "the name of an activity")

@@ -18,7 +18,7 @@ import { originals, storedLength } from "../outline.js";
 import { recorded } from "../repair.js";
 import type { Service } from "../service.js";
 import { retryInSteps } from "../several-requests.js";
-import { encode, unless } from "../states.js";
+import { encodeLike, unless } from "../states.js";
 import type { RunValues } from "./values.js";
 
 export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
@@ -104,18 +104,18 @@ async function rewrite(
 /** Both have the outline of their journal, and the patch has the stored entries and their positions. */
 async function patchOf(service: Service, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
   const change = journalChange(data, old.journal);
-  if (change === undefined) return { Data: await encode(service, writeRun(data)) };
+  if (change === undefined) return { Data: await encodeLike(service, state, writeRun(data)) };
   const Add: object[] = [];
   let length = 0;
   for await (const entry of originals(service, state, change.add)) {
     length += JSON.stringify(entry).length;
     if (length > movedLengthMax) throw movesTooMuch(service, state);
-    Add.push(await encode(service, entry));
+    Add.push(await encodeLike(service, state, entry));
   }
   const positionOf = (at: number) => at + storedLength(data.journal.slice(0, at)) - Math.min(at, data.journal.length);
   const gaps = data.gaps && { gaps: { ...data.gaps, at: positionOf(data.gaps.at) } };
   return {
-    Data: await encode(service, writeRun({ ...data, ...gaps })),
+    Data: await encodeLike(service, state, writeRun({ ...data, ...gaps })),
     Journal: { Keep: positionOf(change.keep), Add },
   };
 }

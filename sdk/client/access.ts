@@ -3,8 +3,8 @@
  */
 import type { TokenOut } from "../../protocol/inspection.js";
 import type { JournalIndexes, Service } from "../../runs/service.js";
-import { decode, type Codecs } from "../values/codec.js";
-import { write, type Coding } from "../values/coding.js";
+import { codecForAll, decode, type Codecs } from "../values/codec.js";
+import { write, writeShared, type Coding } from "../values/coding.js";
 import { SlctError } from "../values/errors.js";
 import type { Histories } from "../values/histories.js";
 import type { ClientInterceptor } from "../values/intercept.js";
@@ -99,7 +99,12 @@ export function serviceOf(access: Access, options: ReadOptions): Service {
     error: (code, message, details = {}) => new SlctError(code, message, { status: statuses[code] ?? 409, details }),
     nowMs: () => clock.now(),
     newSeed,
-    codec: { encode: (value) => write(codingOf(access, options), value), decode: (value) => decode(codecs, value) },
+    codec: {
+      coversAll: codecForAll(codecs) !== undefined,
+      encode: (value) => write(codingOf(access, options), value),
+      encodeShared: (value) => writeShared(codingOf(access, options), value),
+      decode: (value) => decode(codecs, value),
+    },
   };
 }
 

@@ -4,6 +4,9 @@
 import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
 import { readSelected, recv, send, type Case, type CaseOptions, type Cases, type Selected } from "../values/cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
+import type { Codecs } from "../values/codec.js";
+import { encodeSent } from "../values/encoded-values.js";
+import { decodeResult, encodeCases } from "./channel-values.js";
 import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
 import { isSlctError, SlctError, unless } from "../values/errors.js";
@@ -48,11 +51,11 @@ function keepOf({ keepFor }: CloseOptions): { readonly KeepFor?: string } {
   return isLimit(keepFor) ? { KeepFor: `${durationMs(keepFor)}ms` } : {};
 }
 
-export function channelCalls(requester: Requester): ChannelCalls {
-  return { ...plainCalls(requester), ...channelRecords(requester) };
+export function channelCalls(requester: Requester, codecs: Codecs): ChannelCalls {
+  return { ...plainCalls(requester, codecs), ...channelRecords(requester) };
 }
 
-function plainCalls(requester: Requester) {
+function plainCalls(requester: Requester, codecs: Codecs) {
   /** Runs one select. A wait longer than one request may take is split over several. */
   async function run(
     cases: readonly Case<unknown>[],
@@ -64,16 +67,17 @@ function plainCalls(requester: Requester) {
       return requester.call<ResultOut>("POST", path, options, { body, waitMs }).catch(unless("not_ready"));
     });
     if (result === undefined) throw notReady(cases, options.wait);
-    return result;
+    return decodeResult(codecs, result);
   }
 
   async function runCases(cases: readonly Case<unknown>[], options: SelectOptions): Promise<ResultOut> {
     for (const one of cases) unambiguous(one.duration);
     for (const one of cases) await one.check?.();
     const Choice = options.choice;
+    const encoded = await encodeCases(codecs, cases);
     return run(cases, options, (elapsedMs) => ({
       path: "/select",
-      body: { Cases: cases.map((one) => one.body(elapsedMs)), Choice },
+      body: { Cases: encoded.map((one) => one.body(elapsedMs)), Choice },
     }));
   }
 
@@ -92,7 +96,8 @@ function plainCalls(requester: Requester) {
       if (options.notBefore !== undefined) return void (await one.read(await runCases([one], options)));
       const path = `${channelPath(chan)}/send`;
       await one.check?.();
-      await one.read(await run([one], options, () => ({ path, body: { Data: toJson(value, "what is sent") } })));
+      const Data = await encodeSent(codecs, nameOf(chan), toJson(value, "what is sent"));
+      await one.read(await run([one], options, () => ({ path, body: { Data } })));
     },
 
     /** Receives a value. @throws SlctError `not_ready` when nobody sent one within `wait`; `invalid_value` */
@@ -101,6 +106,13 @@ function plainCalls(requester: Requester) {
       if (options.notBefore !== undefined) return one.read(await runCases([one], options));
       const path = `${channelPath(chan)}/recv`;
       return one.read(await run([one], options, () => ({ path })));
+    },
+
+    /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
+    async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: CloseOptions = {}) {
+      const json = value === undefined ? undefined : toJson(value, "the value of a close");
+      const body = { Value: await encodeSent(codecs, nameOf(chan), json), ...keepOf(options) };
+      return requester.call<ChannelOut>("POST", `${channelPath(chan)}/close`, options, { body });
     },
   };
 }
@@ -145,14 +157,6 @@ function channelRecords(requester: Requester) {
         if (there.Buffer !== buffer) throw error;
         return there;
       }
-    },
-
-    /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
-    async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: CloseOptions = {}) {
-      const body = value === undefined ? {} : { Value: toJson(value, "the value of a close") };
-      return requester.call<ChannelOut>("POST", `${channelPath(chan)}/close`, options, {
-        body: { ...body, ...keepOf(options) },
-      });
     },
 
     /** Deletes a channel. @throws SlctError `busy` while it has values or waiters; `not_found` */

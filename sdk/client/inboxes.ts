@@ -2,11 +2,11 @@
  * Signals and requests of a client: it checks a value with its schema, and sends it to a run.
  */
 import type { Json } from "../../protocol/answers.js";
-import { askWaitMs } from "../../protocol/ask.js";
-import type { ProcessHeaders, Stored } from "../../protocol/run.js";
+import { askWaitMs, type Answer } from "../../protocol/ask.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
 import { ask } from "../../runs/ask.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
-import { tell } from "../../runs/tell.js";
+import { tell, type Message } from "../../runs/tell.js";
 import { validateStored } from "../values/channel.js";
 import { readMessage } from "../values/coding.js";
 import { limitMs, type Duration } from "../values/duration.js";
@@ -20,6 +20,7 @@ import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started 
 import { topicName, type Topic } from "../values/topics.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
 import { withDefinition } from "./limits.js";
+import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions, MutationOptions } from "./request.js";
 
 /** Options of `client.tell`. */
@@ -50,15 +51,22 @@ const nameMsMax = 1000;
 /** Checks a value with its schema. */
 async function messageOf<T>(
   access: Access,
-  name: Topic<T, unknown>,
+  { id, name }: { readonly id: string; readonly name: Topic<T, unknown> },
   value: T,
   headers: ProcessHeaders,
   options: CallOptions,
 ) {
   const stored = store(value ?? null, "a signal or a request");
   await validateStored(name, stored);
+  await checkUpload(access, { id, value: stored.value }, options);
   const letter = { ...stored, ...storedHeaders(headers) };
   return { inbox: topicName(name), letter, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
+}
+
+/** The value that a refusal for the size of a start with a signal should name. */
+function largerOf(id: string, input: Json, { inbox, letter }: Pick<Message, "inbox" | "letter">) {
+  if (survey(input).bytesMax > survey(letter.value).bytesMax) return { what: `the input of ${id}`, value: input };
+  return { what: `the signal ${inbox}`, value: letter.value };
 }
 
 export function inboxCalls(access: Access) {
@@ -71,7 +79,7 @@ export function inboxCalls(access: Access) {
       const { requestId, ...others } = options;
       const headers = { ...options.headers };
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const message = await messageOf(access, name, value, headers, others);
+        const message = await messageOf(access, { id, name }, value, headers, others);
         await sending(`the signal ${message.inbox}`, message.letter.value, () =>
           tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true }),
         );
@@ -83,14 +91,14 @@ export function inboxCalls(access: Access) {
       const { requestId, wait = askWaitMs, ...others } = options;
       const headers = { ...options.headers };
       return intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const { inbox, ...message } = await messageOf(access, name, value, headers, others);
+        const { inbox, ...message } = await messageOf(access, { id, name }, value, headers, others);
         const asking = { ...message, name: inbox, requestId, waitMs: limitMs(wait) };
         const answer = await sending(`the request ${inbox}`, message.letter.value, () =>
           ask(serviceOf(access, others), id, asking),
         );
-        if ("why" in answer) throw rejectionError(answer);
-        const read = await readMessage(codingOf(access, others), answer as unknown as Json);
-        return restore(read as unknown as Stored) as Json;
+        const read = (await readMessage(codingOf(access, others), answer as unknown as Json)) as unknown as Answer;
+        if ("why" in read) throw rejectionError(read);
+        return restore(read) as Json;
       });
     },
 
@@ -114,14 +122,12 @@ export function inboxCalls(access: Access) {
       const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };
       const send = async () => {
         const service = serviceOf(access, limits);
-        const message = await messageOf(access, name, value, told.headers, limits);
+        const message = await messageOf(access, { id, name }, value, told.headers, limits);
+        await checkUpload(access, { id, value: data.input }, limits);
         const spawn = newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers });
         const callback = URI === undefined ? undefined : { Type: 1 as const, URI };
         const call = { ...message, run: await withDefinition(service, spawn), callback, ifEnded, requestId };
-        const isInputLarger = survey(data.input).bytesMax > survey(message.letter.value).bytesMax;
-        const [what, larger] = isInputLarger
-          ? [`the input of ${id}`, data.input]
-          : [`the signal ${message.inbox}`, message.letter.value];
+        const { what, value: larger } = largerOf(id, data.input, message);
         return sending(what, larger, () => startAndTell(service, call));
       };
       return intercept(access.interceptors, "client", start, async () => ({

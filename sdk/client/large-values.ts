@@ -4,6 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { isReference, type Reference, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
 import type { Codecs } from "../values/codec.js";
+import { decodeValues } from "../values/encoded-values.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/value-store.js";
@@ -116,7 +117,9 @@ export function largeValueCalls(store: ValueStore, codecs: Codecs) {
      * @throws SlctError `bad_answer` if the store lacks it or has damaged it, or if its codec is missing
      */
     async getValue<T = Json>(shown: Json | undefined, options: CallOptions = {}): Promise<T> {
-      const value = isReference(shown) ? await store.get(shown, { codecs, options }) : shown;
+      const value = isReference(shown)
+        ? await store.get(shown, { codecs, options })
+        : await decodeValues(codecs, shown);
       return (value === undefined ? undefined : restore({ value })) as T;
     },
   };

@@ -5,7 +5,8 @@ import type { Json, StateOut } from "../../protocol/answers.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
 import { collectCalls } from "./collect.js";
 import { decode, sealed } from "../values/codec.js";
-import { readMessage, writeReadable } from "../values/coding.js";
+import { readMessage, writeSent } from "../values/coding.js";
+import { decodeValues, encodeSent } from "../values/encoded-values.js";
 import { sending } from "../values/size.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { readError, SlctError, unless } from "../values/errors.js";
@@ -23,9 +24,10 @@ import { isDoneData, isProcessData } from "../../protocol/format.js";
 import { cancelChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { heartbeatChannel } from "../../protocol/names.js";
 import { processId, type ProcessRef } from "../values/reference.js";
-import type { Stored } from "../../protocol/run.js";
+import { taskOf, type Completion } from "../../protocol/run.js";
 import { bugReason } from "../../protocol/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
+import { checkUpload } from "./plain-uploads.js";
 import { repairCalls } from "./repairs.js";
 import { retryCalls } from "./retries.js";
 import { restart } from "../../runs/restart.js";
@@ -119,7 +121,8 @@ function starts(access: Access) {
   /** Processes that were started without a request, or ran on older workers, have none. */
   async function checkRequest(id: string, request: string): Promise<void> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
-    if (!isProcessData(data) || data.request === undefined || data.request === request) return;
+    if (!isProcessData(data) || data.request === undefined) return;
+    if ((await decodeValues(codecs, data.request)) === request) return;
     throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
   }
 
@@ -143,6 +146,8 @@ function starts(access: Access) {
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
       const spawn = newSpawn(process, id, data, Object.assign({}, options, { headers }));
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
+      const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: process.to !== undefined };
+      await checkUpload(access, upload, limits);
       const { created, isCompared } = await sending(`the input of ${id}`, data.input, async () => {
         const coding = codingOf(access, limits);
         const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
@@ -175,9 +180,9 @@ function runs(access: Access) {
       if (!isDoneData(data)) {
         throw new SlctError("bad_answer", `state ${id} is not that of a run`);
       }
-      if ("error" in data.result) throw readError(data.result.error);
-      const result = await readMessage(codingOf(access, options), data.result as unknown as Json);
-      return restore(result as unknown as Stored) as Output;
+      const result = (await readMessage(codingOf(access, options), data.result as Json)) as Completion;
+      if ("error" in result) throw readError(result.error);
+      return restore(result) as Output;
     },
 
     /**
@@ -190,9 +195,10 @@ function runs(access: Access) {
       const chan = cancelChannel(id);
       return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
         checkChange(serviceOf(access, others), id, "cancel");
+        const sent = reason === null ? reason : await encodeSent(codecs, chan, toJson(reason, "a reason"));
         const done = ahead
           ? undefined
-          : await cancel(serviceOf(access, others), id, { reason: toJson(reason, "a reason") }).catch(
+          : await cancel(serviceOf(access, others), id, { reason: sent }).catch(
               unless("not_found", "ended", "forbidden"),
             );
         if (done !== undefined) return done;
@@ -232,8 +238,9 @@ function promises(access: Access) {
     async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
       const [what, coding] = ["the value of a promise", codingOf(access, options)];
       const stored = store(value, what);
+      await checkUpload(access, { id: promise, value: stored.value, needsAll: true }, options);
       await sending(what, stored.value, async () =>
-        channels.closeChannel(promise, { ...(await writeReadable(coding, stored)) }, options),
+        channels.closeChannel(promise, { ...(await writeSent(coding, promise, stored, true)) }, options),
       );
     },
 

@@ -22,6 +22,7 @@ import type { Service } from "../../runs/service.js";
 import { checkChange } from "../../runs/states.js";
 import { readTimeline } from "../../runs/timeline.js";
 import type { Duration } from "../values/duration.js";
+import { decodeValues } from "../values/encoded-values.js";
 import { unless } from "../values/errors.js";
 import { serviceOf, type Access } from "./access.js";
 import { store } from "../values/json.js";
@@ -138,14 +139,15 @@ function reads(access: Access) {
       };
       found = withStuckAsProblem({ ...found, ...(Stuck && { Stuck }) });
       const { Codec, Worker, Problem } = found;
-      if (Codec === undefined || codecs.length === 0) return found;
+      if (codecs.length === 0) return found;
+      if (Codec === undefined) return decodeValues(codecs, found);
       const service: Service = {
         ...serviceOf(access, options),
         streamLength: (id, name, from) => streamLength(streamCalls(access), id, name, { ...options, from }),
       };
       return {
         ...(Worker && { Worker }),
-        ...(await readRun(service, run as string, values)),
+        ...(await decodeValues(codecs, await readRun(service, run as string, values))),
         ...(Problem && { Problem }),
       };
     },
@@ -156,7 +158,8 @@ function reads(access: Access) {
       const query = { cursor, limit, order, values, items };
       const asked = requester.call<TimelineOut>("GET", runPath(run as string, "/timeline"), options, { query });
       if (codecs.length === 0) return asked;
-      return (await asked.catch(unless("encoded"))) ?? readTimeline(serviceOf(access, options), run as string, query);
+      const shown = await asked.catch(unless("encoded"));
+      return decodeValues(codecs, shown ?? (await readTimeline(serviceOf(access, options), run as string, query)));
     },
 
     /** Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page. */

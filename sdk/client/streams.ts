@@ -11,6 +11,7 @@ import type { Provenance, StreamOut, StreamValueOut } from "../../protocol/strea
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
+import { decodeValues } from "../values/encoded-values.js";
 import { SlctError, unless } from "../values/errors.js";
 import { topicName, type Topic } from "../values/topics.js";
 import type { Access } from "./access.js";
@@ -69,7 +70,10 @@ export function streamCalls(access: Access) {
         const { Offset: offset, Attempt: attempt, Step: step, StepName: stepName, Run: run, Voids: voids } = one;
         if (offset < from) continue;
         options.signal?.throwIfAborted();
-        const value = await validateStored(name, { value: one.Value, dates: one.Dates });
+        const value = await validateStored(name, {
+          value: await decodeValues(access.codecs, one.Value),
+          dates: one.Dates,
+        });
         yield { offset, value, attempt, step, stepName, run, ...(voids && { voids }) };
       }
     },

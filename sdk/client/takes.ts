@@ -12,6 +12,8 @@ import { readSelected, type Cases, type Selected } from "../values/cases.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
 import { SlctError, unless } from "../values/errors.js";
 import { selectOf, type Place } from "../values/take.js";
+import type { Codecs } from "../values/codec.js";
+import { decodeResult, encodeCases } from "./channel-values.js";
 import type { ChannelCalls, SelectOptions } from "./channels.js";
 import type { Clock } from "./clock.js";
 import { randomHex, type CallOptions } from "./request.js";
@@ -44,7 +46,7 @@ const waiting = { leaseMs: 60_000, extendEveryMs: 20_000 } as const;
 /** Time to delete the state of a select that has got no place. Then it is left to the end of its lease. */
 const cleanUpMsMax = 2000;
 
-export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock) {
+export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs: Codecs) {
   return {
     /**
      * Creates a limit for takes, or changes it at once. Holders keep their places. It needs cluster version 3.
@@ -76,10 +78,10 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock) {
       for (const one of all) await one.check?.();
       const result = await selectAsHolder(
         { calls, clock },
-        all.map((one) => one.body(0)),
+        (await encodeCases(codecs, all)).map((one) => one.body(0)),
         options,
       );
-      if (result.Case < all.length) return readSelected(cases, result);
+      if (result.Case < all.length) return readSelected(cases, await decodeResult(codecs, result));
       const labels = all.map(({ label }) => label).join(" | ");
       throw new SlctError("not_ready", `No case was ready in time: ${labels}. Give a longer \`wait\`.`, {
         status: 409,

@@ -8,6 +8,7 @@
  * Flows of version 1 move to this code while they wait. So from a carry of version 1, an iteration must start the same
  * processes as version 1 did.
  */
+import { encodedErrorMessage } from "../../protocol/encoded-values.js";
 import type { Json } from "../../protocol/answers.js";
 import type { Cases, Received } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
@@ -201,13 +202,14 @@ function stopSteps(p: LoopContext, { steps }: FlowRun): void {
 
 /** Updates the `Vars` that the API and the console show. */
 function showVars(p: LoopContext, run: FlowRun): void {
+  const { coversAll } = (p as OwnContext).instance.settings;
   const byStep = (read: (one: StepRun) => string | undefined) =>
     Object.fromEntries(run.steps.map((one) => [one.step.id, read(one)]));
   Object.assign(p.vars, {
     status: run.status,
     levels: levelsOf(run.steps.map(({ step }) => step)),
     steps: byStep(({ status }) => status),
-    errors: byStep(errorOf),
+    errors: byStep((one) => (coversAll ? errorOf(one) && encodedErrorMessage : errorOf(one))),
     effects: byStep(effectOf),
   });
 }

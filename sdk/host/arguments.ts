@@ -40,6 +40,7 @@ export class Arguments {
     const { run } = this.#instance;
     const stored = storedArguments(run, call);
     if (stored === call.args || run.probe || isCopied(run, call)) return;
+    if (stored !== undefined && !haveSameKey(stored, call.args)) return;
     const key = keyOf(call.is, call.args);
     const owner = this.#displaced.get(key);
     if (owner && run.clockMs - owner.foundMs < differenceMsMax && !this.#hasRepetitions(call.is))
@@ -79,6 +80,12 @@ export class Arguments {
     const message = `run ${settings.id}, operation ${owner}: ${found}. ${advice}`;
     turns.break(new SlctError("journal_mismatch", message, { details }));
   }
+}
+
+/** A worker with a codec makes its hashes with a secret key, and puts a tag of that key and a colon before them. */
+export function haveSameKey(hash: string, other: string): boolean {
+  const tagOf = (text: string) => /(\w+):/.exec(text)?.[1];
+  return tagOf(hash) === tagOf(other);
 }
 
 /** Undefined for a new call, and for one that a worker has stored without a hash. */

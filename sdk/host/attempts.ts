@@ -113,7 +113,8 @@ export class Attempts {
       n = this.#link.ask((N) => lineOf({ N, ID: this.#idOf(order.run, step) }, order, step), {
         fail,
         take: (message) => {
-          if (message.Is === "turns") throw wrong(`question ${message.N} needs ended, not turns`);
+          if (message.Is === "turns" || message.Is === "fields")
+            throw wrong(`question ${message.N} needs ended, not ${message.Is}`);
           return take(message);
         },
       });

@@ -5,7 +5,7 @@ import { readAs } from "../../protocol/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
 import { present } from "../../protocol/frozen/present.js";
-import { parseKey } from "../../protocol/large-values.js";
+import { isHidden, parseKey } from "../../protocol/large-values.js";
 import { isOver, lastOp, newScope, step, type Scope } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import type { Instance, OwnContext } from "../process/instance.js";
@@ -196,7 +196,8 @@ export class Commands {
     const { journal, unstored, postponed } = this.#instance.run;
     const op = lastOp(scope);
     const entry = journal.get(op) ?? postponed.get(op)?.entry;
-    if (entry === undefined) return;
+    // A codec gives other bytes for the same value each time.
+    if (entry === undefined || isHidden(Value)) return;
     const args = isKeptReference(Value) ? parseKey(Value.$slct)?.sha256.slice(0, inputHashLength) : undefined;
     this.#arguments.compare({ op, is: entry.is, args: args ?? "small", place: Place });
     if (unstored.effects.has(op) || postponed.has(op)) Object.assign(entry, present({ args }));

@@ -1,6 +1,7 @@
 /**
  * What a worker has declared, as definitions of the TypeScript SDK.
  */
+import type { Json } from "../../protocol/answers.js";
 import { present } from "../../protocol/frozen/present.js";
 import { batch, debounce } from "../library/windows.js";
 import { scheduler } from "../library/schedules/scheduler.js";
@@ -10,6 +11,7 @@ import type { Defaults, Keyed } from "../process/limits.js";
 import { workflow } from "../process/workflow.js";
 import { hostReadBytesMax } from "../values/coding.js";
 import { Execution, type Surroundings } from "./execution.js";
+import { askForFields } from "./fields.js";
 import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
 import { targetOf, type HostedProcess } from "./starts.js";
 
@@ -17,7 +19,12 @@ import { targetOf, type HostedProcess } from "./starts.js";
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyProcess[] {
   const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
   const own: HostedProcess[] = [];
-  const common = { siblings: own, ...(!hello.Epochs && { ignoresEpochs: true as const }) };
+  const fieldsOf = (input: Json, fields: readonly string[]) => askForFields(surroundings.link, input, fields);
+  const common = {
+    siblings: own,
+    ...(!hello.Epochs && { ignoresEpochs: true as const }),
+    ...(hello.Codec && { fieldsOf }),
+  };
   for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), common));
   const library = [
     ...Batches.map(({ Name, Workflow, Version, Options }) => batch(Name, targetOf(own, Workflow, Version), Options)),
@@ -35,6 +42,7 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
     version: Version,
     ...present({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
     ...present({ idempotencyKeys: declared.IdempotencyKeys }),
+    ...(declared.RequireCodec && { requireCodec: true }),
     ...(Concurrency && { concurrency: [Concurrency].flat().map(limitOf) }),
     ...(Rate && { rate: [Rate].flat().map(limitOf) }),
   };

@@ -1,9 +1,11 @@
 /**
  * Maps whose items the worker starts by itself, so that an item needs no further request. The host keeps their counts.
  */
-import { beginMap, endMap, endScope, freePlacesOfItem, newScope } from "../interpreter/for-code.js";
+import { readAs } from "../../protocol/format.js";
+import { beginMap, endMap, endScope, freePlacesOfItem, lastOp, newScope } from "../interpreter/for-code.js";
 import type { Instance } from "../process/instance.js";
 import { checkedItems } from "../process/map.js";
+import { haveSameKey } from "./arguments.js";
 import { wrongName, type Branch, type Branches } from "./branches.js";
 import type { NewOperation } from "./messages.js";
 
@@ -16,7 +18,10 @@ export function openMap(
 ): number {
   checkedItems([], Concurrency);
   const fingerprint = `${Count} items ${Fingerprint}`;
-  const { op } = instance.name(outer.scope, { kind: "map" }, { given: fingerprint });
+  const entry = instance.run.journal.get(lastOp({ ...outer.scope, count: outer.scope.count + 1 }));
+  const stored = readAs(entry, "effect")?.inputFingerprint ?? fingerprint;
+  const hasOtherKey = !haveSameKey(stored, fingerprint) && stored.startsWith(`${Count} items `);
+  const { op } = instance.name(outer.scope, { kind: "map" }, { given: hasOtherKey ? stored : fingerprint });
   const branch = branches.add(Op, newScope(op, outer.scope.thread.cancellation.newThread(), outer.scope), outer);
   branch.map = beginMap(instance.run, branch.scope, { total: Count, concurrency: Concurrency, fingerprint });
   return branch.map.concurrency;

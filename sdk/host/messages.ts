@@ -28,6 +28,7 @@ export interface Hello {
   readonly Lease?: number;
   readonly Epochs?: boolean;
   readonly Scheduler?: boolean;
+  readonly Codec?: boolean;
   readonly Reports?: readonly string[];
   readonly Resumed?: boolean;
   readonly Attempts?: readonly string[];
@@ -43,6 +44,7 @@ export interface DeclaredWorkflow {
   readonly IdempotencyKeys?: "random" | "id";
   readonly Labels?: readonly string[];
   readonly Migrate?: boolean;
+  readonly RequireCodec?: boolean;
   readonly Concurrency?: DeclaredLimit<number> | readonly DeclaredLimit<number>[];
   readonly Rate?: DeclaredLimit<string> | readonly DeclaredLimit<string>[];
 }
@@ -71,6 +73,7 @@ export interface Started<Options> {
 export type WorkerMessage =
   | { readonly Is: "turns"; readonly N: number; readonly Turns: readonly (readonly Command[])[] }
   | AttemptMessage
+  | { readonly Is: "fields"; readonly N: number; readonly Value?: Json }
   | { readonly Is: "evict"; readonly Run: number }
   | { readonly Is: "stop"; readonly Grace?: number };
 
@@ -85,7 +88,7 @@ export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
 export interface Refused {
   readonly Is: "refused";
   readonly N: number;
-  readonly kind: AttemptMessage["Is"];
+  readonly kind: AttemptMessage["Is"] | "fields";
   readonly problem: string;
 }
 
@@ -169,6 +172,7 @@ export type HostMessage =
   | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number; readonly Reports?: true }
   | Report
   | ({ readonly Is: "attempt"; readonly N: number } & AttemptOrder)
+  | { readonly Is: "fields"; readonly N: number; readonly Value: Json; readonly Fields: readonly string[] }
   | { readonly Is: "abort" | "stored" | "saved"; readonly N: number }
   | { readonly Is: "forget"; readonly Run: number }
   | { readonly Is: "log"; readonly Level: Level; readonly Text: string }

@@ -125,6 +125,7 @@ const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   heartbeat: object({ N: count }),
   returned: object({ N: count }),
   publish: object({ N: count, Stream: text }, { Confirm: flag }),
+  fields: object({ N: count }),
   evict: object({ Run: count }),
   stop: object({}, { Grace: ms }),
 };
@@ -143,6 +144,7 @@ const workflow = object(
     ...{ Timeout: ms, Priority: whole, Keep: oneOf("timeline", "result"), Labels: listOf(name), Migrate: flag },
     IdempotencyKeys: oneOf("random", "id"),
     ...{ Concurrency: limitsOf(count), Rate: limitsOf(name) },
+    RequireCodec: flag,
   },
 );
 const starters = listOf(object({ Name: name, Workflow: name, Options: record }, { Version: name }), {
@@ -155,6 +157,7 @@ export const hello = object(
     ...{ Namespace: name, Concurrency: { ...count, minimum: 1, maximum: concurrencyMax }, Cached: count },
     ...{ Lease: { ...ms, ...leaseMs }, Epochs: flag, Resumed: flag, Attempts: listOf(name) },
     Scheduler: flag,
+    Codec: flag,
     Reports: listOf(name),
     Check: object({}, { Types: listOf(name), Ignore: listOf(name), Samples: count }),
   },

@@ -74,6 +74,7 @@ const messages: Record<Kind | "turns", SchemaObject> = {
     { N: number, Run: number, Op: name, ID: text, Attempt: number, Key: text, LastDetails: anything },
     "LastDetails",
   ),
+  fields: objectOf<Of<"fields">>({ N: number, Value: anything, Fields: listOf(name) }),
   abort: question,
   stored: question,
   saved: question,

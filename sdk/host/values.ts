@@ -2,8 +2,10 @@
  * Values as a session has them: with the forms of protocol/large-values.ts for bytes and references.
  *
  * The host passes a reference on without reading the store, so a large value costs it no memory. The worker transfers it.
+ * It passes an encoded value on in the same way, because only the worker has the codec.
  */
 import type { Json } from "../../protocol/answers.js";
+import { isEncodedChannelValue } from "../../protocol/encoded-values.js";
 import { restore, store } from "../values/json.js";
 import type { Command } from "./messages.js";
 
@@ -17,7 +19,7 @@ export function fromWire(value: Json | undefined = null): Json {
 
 /** A value of `p`, as the worker gets it. */
 export function toWire(value: unknown): Json {
-  return store(value, "a value").value ?? null;
+  return isEncodedChannelValue(value) ? value : (store(value, "a value").value ?? null);
 }
 
 export function withOwnValue(command: Command): Command {

@@ -58,6 +58,8 @@ export interface ObjectOptions<State> {
   readonly version: number | string;
   /** Converts the state of an earlier version. Default: the state stays as it is. */
   readonly migrate?: (old: { readonly version: string; readonly state: Json }) => State;
+  /** The nodes refuse a message that no codec has encoded. The codec must have `covers: "all"`. Default false. */
+  readonly requireCodec?: boolean;
 }
 
 interface Message {
@@ -97,18 +99,17 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   { initial, handlers }: { readonly initial: (key: string) => State; readonly handlers: H },
 ): ObjectDefinition<H> {
   checkProcessName(name);
-  const { version: given, migrate } = settings;
+  const { version: given, migrate, requireCodec = false } = settings;
   const warnings = warningsAbout(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
-  const move = ({ version, carry: state }: MigrationValues<Json>) =>
-    state === undefined || migrate === undefined ? {} : { carry: migrate({ version, state }) as Json };
   const live = wrapping(Object.values(handlers), (p: ProcessContext): Promise<never> =>
     closing(
       p,
       p.loop<State, never>(initial(p.info.key), (state, inner) => receive(inner, state, handlers)),
     ),
   );
-  const own = { ...process<null, never>(name, { version: given, migrate: move }, live), eager: true as const };
-  const options = { version: given, migrate: () => ({}) };
+  const ownOptions = { version: given, migrate: migrationOf(migrate), requireCodec };
+  const own = { ...process<null, never>(name, ownOptions, live), eager: true as const };
+  const options = { version: given, migrate: () => ({}), requireCodec };
   const run = async (p: ProcessContext, { key, handler, input }: Message): Promise<Json> => {
     const { id } = p.spawn(own, null, { id: key });
     const answer = p.promise();
@@ -160,6 +161,12 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
       return Object.fromEntries(refs) as unknown as Messages<H>;
     },
   };
+}
+
+/** The state of an object is the carry of its loop. */
+function migrationOf<State>(migrate: ObjectOptions<State>["migrate"]) {
+  return ({ version, carry: state }: MigrationValues<Json>) =>
+    state === undefined || migrate === undefined ? {} : { carry: migrate({ version, state }) as Json };
 }
 
 /** A message leaves out an input that is `undefined`. */

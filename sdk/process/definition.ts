@@ -33,6 +33,8 @@ export interface DefinitionOptions<Input>
    * again with its ID, as after a restore, repeats its steps with the same keys. Default `random`.
    */
   readonly idempotencyKeys?: "random" | "id";
+  /** The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false. */
+  readonly requireCodec?: boolean;
 }
 
 /** The options of {@link process} with a `migrate` that a program can call. */
@@ -62,6 +64,9 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly ignoresEpochs?: true;
   /** Its code gets the reference of a larger value, and not the value. Only a host sets it. */
   readonly readBytesMax?: number;
+  /** Reads these fields of an encoded input, for its limits. Only a host sets it. */
+  readonly fieldsOf?: (input: Json, fields: readonly string[]) => Promise<Json>;
+  readonly requireCodec?: boolean;
   /** Fails if the service refuses what it stores. Others are paused until somebody mends them. */
   readonly mustEnd?: true;
   /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */
@@ -115,12 +120,13 @@ export function define<Input, Output>(
   checkProcessName(name);
   const version = String(options.version);
   const { accepts } = run;
-  const { migrate, timeout, priority, keep } = options;
+  const { migrate, timeout, priority, keep, requireCodec } = options;
   const start = {
     ...(timeout !== undefined && { timeout }),
     ...(priority !== undefined && { priority }),
     ...(keep && { keepOf: () => keep }),
     ...(options.idempotencyKeys === "id" && { hasKeysOfId: true as const }),
+    ...(requireCodec && { requireCodec }),
   };
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);

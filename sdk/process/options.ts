@@ -38,7 +38,7 @@ export const limitOptionKinds = {
   },
 };
 
-export const objectKinds = { version, migrate: callable };
+export const objectKinds = { version, migrate: callable, requireCodec: flag };
 export const processKinds = {
   version,
   migrate: either(flag, callable),
@@ -47,6 +47,7 @@ export const processKinds = {
   priority: whole,
   keep,
   idempotencyKeys: oneOf("random", "id"),
+  requireCodec: flag,
 };
 
 /** workflow.ts throws for a signal or a request without a schema. */
@@ -71,6 +72,7 @@ export const activityKinds = {
   ...stepKinds,
   ...limitOptionKinds,
   ...{ priority: whole, within: timeLimit, accepts: schema, result: schema, keep },
+  requireCodec: flag,
 };
 
 export const spawnKinds: KindsOf<SpawnOptions> = { id: text, keys: text, ...runKinds };

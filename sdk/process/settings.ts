@@ -11,6 +11,8 @@ import type { ProcessLog } from "./log.js";
 export interface Settings extends Origin {
   readonly process: AnyProcess;
   readonly guard: Guard | undefined;
+  /** A codec covers all values, so the library shows none in variables. */
+  readonly coversAll?: boolean;
   /** A codec writes `Data` and the journal. */
   readonly isEncoded: boolean;
   /** @param key identifies the warning if its text varies */

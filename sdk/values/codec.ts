@@ -18,6 +18,17 @@ export interface Codec {
   readonly name: string;
   readonly encode: (text: string) => Promise<Uint8Array> | Uint8Array;
   readonly decode: (bytes: Uint8Array) => Promise<string> | string;
+  /**
+   * With `all`, it also encodes the values of channels, promises and heartbeats, the signals of workflows, the messages
+   * to objects and the inputs of schedules, and Python programs can work with the runs. Default `runs`.
+   */
+  readonly covers?: "runs" | "all" | undefined;
+}
+
+/** Options of {@link encrypted}. */
+export interface EncryptionOptions extends Pick<Codec, "covers"> {
+  /** The name of the key. It is stored unencrypted with the data. Default `1`. */
+  readonly name?: string | undefined;
 }
 
 /** The first codec writes, all of them read. An empty list is plain JSON. */
@@ -28,6 +39,11 @@ const ivBytes = 12;
 export function codecList(codec: Codec | Codecs | undefined): Codecs {
   if (codec === undefined) return [];
   return "encode" in codec ? [codec] : codec;
+}
+
+/** The codec that writes, if it covers all values. */
+export function codecForAll([codec]: Codecs): Codec | undefined {
+  return codec?.covers === "all" ? codec : undefined;
 }
 
 export async function encode(codecs: Codecs, value: object): Promise<object> {
@@ -44,7 +60,8 @@ export async function encode(codecs: Codecs, value: object): Promise<object> {
  */
 export async function sealed<T>(codecs: Codecs, value: T): Promise<T> {
   const { error } = (value ?? {}) as { readonly error?: WrittenError | null };
-  if (codecs.length === 0 || typeof error?.message !== "string" || !hasFrames(error)) return value;
+  if (codecs.length === 0 || codecForAll(codecs)) return value;
+  if (typeof error?.message !== "string" || !hasFrames(error)) return value;
   return { ...value, error: withoutTrace(error), sealed: await encode(codecs, value as object) };
 }
 
@@ -78,15 +95,21 @@ export function codecNamed(codecs: Codecs, name: string): Codec {
 /**
  * A codec that encrypts with AES-GCM. To change the key, give a list of codecs with different key names.
  * @param key 16 or 32 raw bytes
- * @param keyName names the key; it is stored unencrypted with the data
+ * @param options a string is the name of the key
+ * @throws TypeError for an unknown option, because a misspelled `covers` would leave values unencrypted
  */
-export function encrypted(key: Uint8Array, keyName = "1"): Codec {
+export function encrypted(key: Uint8Array, options: EncryptionOptions | string = {}): Codec {
+  const given = typeof options === "object" && options !== null ? options : { name: options };
+  const { name: keyName = "1", covers, ...unknown } = given as EncryptionOptions;
+  if (Object.keys(unknown).length > 0 || ![undefined, "runs", "all"].includes(covers))
+    throw new TypeError('encrypted: the options are `name`, and `covers` with the value "runs" or "all"');
   const algorithm = "AES-GCM";
   let imported: ReturnType<typeof crypto.subtle.importKey> | undefined;
   const cryptoKey = () =>
     (imported ??= crypto.subtle.importKey("raw", new Uint8Array(key), algorithm, false, ["encrypt", "decrypt"]));
   return {
     name: `aes-gcm:${keyName}`,
+    ...(covers && { covers }),
     async encode(text) {
       const iv = crypto.getRandomValues(new Uint8Array(ivBytes));
       const data = new TextEncoder().encode(text);

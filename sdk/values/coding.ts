@@ -3,7 +3,8 @@
  * encodes the rest. On the way in, both are undone. So the interpreter and the user's code never see a reference.
  */
 import type { Json, ResultOut } from "../../protocol/answers.js";
-import { forNewWorkers } from "../../protocol/format.js";
+import { isEncodedValue } from "../../protocol/encoded-values.js";
+import { forNewWorkers, isProcessData, workflowOf } from "../../protocol/format.js";
 import { isHistoryLink, type HistoryLink } from "../../protocol/history.js";
 import {
   inlineBytesMax,
@@ -13,9 +14,18 @@ import {
   type Reference,
   type Replace,
 } from "../../protocol/large-values.js";
+import { carriesMessages, requestNameIn } from "../../protocol/names.js";
 import { changedLengthMax } from "../../protocol/spill.js";
 import { utf8Length } from "./bytes.js";
-import { decode, encode, type Codec, type Codecs } from "./codec.js";
+import { codecForAll, codecNamed, decode, encode, type Codec, type Codecs } from "./codec.js";
+import {
+  decodeValues,
+  encodeMessage,
+  encodeSent,
+  isOfScheduler,
+  isOwnMessage,
+  signalForHost,
+} from "./encoded-values.js";
 import { SlctError } from "./errors.js";
 import type { Histories } from "./histories.js";
 import { inlineValuesMax, survey } from "./size.js";
@@ -28,7 +38,7 @@ export interface Coding {
   readonly histories?: Histories | undefined;
   readonly recent?: RecentValues | undefined;
   readonly options?: TransferOptions;
-  /** A larger value is not read, and its reference stays. Only a host sets it. */
+  /** A larger value is not read, and its reference stays. So does a value that a codec has written. Only a host sets it. */
   readonly readBytesMax?: number | undefined;
 }
 
@@ -44,31 +54,59 @@ export async function write(coding: Coding, stored: object): Promise<object> {
   return encode(coding.codecs, small !== stored || hasNewForm(stored) ? forNewWorkers(small) : small);
 }
 
-/** As {@link write}, for a message that no codec covers. */
-export function writeReadable<T>(coding: Coding, message: T): Promise<T> {
-  return withReferences(coding, message, replacedInMessage, undefined);
+/**
+ * As {@link write}, for what another program reads: the data of a new run, a client's signal, a request, an answer or a result.
+ * That program may be a node or a host, so a codec for all values encodes only the user's parts.
+ */
+export async function writeShared(coding: Coding, stored: object): Promise<object> {
+  const codec = codecForAll(coding.codecs);
+  if (codec === undefined) return write(coding, stored);
+  if (isProcessData(stored) && isOfScheduler(workflowOf(stored)))
+    return forNewWorkers(await encodeMessage(codec, stored, true));
+  return forNewWorkers(await encodeMessage(codec, await withReferences(coding, stored, replacedInRun, codec)));
+}
+
+/** As {@link write}, for the value of a channel. Only a codec for all values covers it. */
+export async function writeSent<T>(coding: Coding, chan: unknown, sent: T, mayBeLarge = carriesMessages(chan)) {
+  const { codecs } = coding;
+  const small = (message: T, codec?: Codec) =>
+    mayBeLarge ? withReferences(coding, message, replacedInMessage, codec) : message;
+  if (isOfScheduler(chan) && isOwnMessage(chan, sent)) return small(await encodeSent(codecs, chan, sent));
+  return encodeSent(codecs, chan, await small(sent, codecForAll(codecs)));
 }
 
 /** The data of a run, or an entry of its journal. @throws SlctError `bad_answer`, and errors of requests */
 export async function read(coding: Coding, stored: Json | undefined): Promise<Json | undefined> {
-  return withValues(coding, await decode(coding.codecs, stored), replacedInRun);
+  return withValues(coding, await decoded(coding, stored), replacedInRun);
 }
 
 /** What a channel has delivered. @throws as {@link read} */
 export async function readMessage(coding: Coding, message: Json | undefined): Promise<Json | undefined> {
-  return withValues(coding, await decode(coding.codecs, message), replacedInMessage);
+  return withValues(coding, await decoded(coding, message), replacedInMessage);
+}
+
+async function decoded({ codecs }: Coding, stored: Json | undefined): Promise<Json | undefined> {
+  const opened = await decode(codecs, stored);
+  return codecs.length === 0 ? opened : decodeValues(codecs, opened);
 }
 
 /** The results of selects, with what they have received. @throws as {@link read} */
-export async function readResults(coding: Coding, results: readonly ResultOut[]): Promise<readonly ResultOut[]> {
+export async function readResults(coding: Coding, given: readonly ResultOut[]): Promise<readonly ResultOut[]> {
+  const results = coding.readBytesMax === undefined ? given : given.map(resultForHost);
   const hasReference = ({ Data }: ResultOut) =>
-    valuesIn(Data, replacedInMessage).some(({ value }) => standsForValue(value));
+    valuesIn(Data, replacedInMessage).some(({ value }) => standsForValue(value) || isEncodedValue(value));
   if (coding.codecs.length === 0 && !results.some(hasReference)) return results;
   const readResult = async (result: ResultOut) => {
     const Data = await readMessage(coding, result.Data);
     return Data === undefined ? result : { ...result, Data };
   };
   return Promise.all(results.map(readResult));
+}
+
+function resultForHost(result: ResultOut): ResultOut {
+  const isSignal = result.Ok && String(result.Chan).includes("/~in/") && requestNameIn(result.Chan) === undefined;
+  const Data = isSignal ? signalForHost(result.Data) : undefined;
+  return Data === undefined || Data === result.Data ? result : { ...result, Data };
 }
 
 /** Whether {@link write} does more with it than a codec does. It is quick for small values. */
@@ -113,10 +151,12 @@ export async function withReferences<T>(
 }
 
 async function withValues<T>(coding: Coding, stored: T, places: Places): Promise<T> {
-  const { store, histories, codecs, options = {}, readBytesMax = Infinity } = coding;
+  const { store, histories, codecs, options = {}, readBytesMax } = coding;
   const values = new Map<Json, Json>();
   for (const { value } of valuesIn(stored, places)) {
-    if (!standsForValue(value) || (isReference(value) && value.bytes > readBytesMax)) continue;
+    if (readBytesMax === undefined) checkDecoded(codecs, value);
+    else if (isReference(value) && (value.bytes > readBytesMax || value.codec !== undefined)) continue;
+    if (!standsForValue(value)) continue;
     if (store === undefined || histories === undefined)
       throw new SlctError(
         "unknown_process",
@@ -126,6 +166,12 @@ async function withValues<T>(coding: Coding, stored: T, places: Places): Promise
     values.set(value, await found);
   }
   return replaced(stored, places, values);
+}
+
+/** A host starts the run of a batch with a list of encoded values. @throws SlctError `bad_answer` if the codec is missing */
+function checkDecoded(codecs: Codecs, value: Json): void {
+  const encoded = Array.isArray(value) ? (value as readonly Json[]).find(isEncodedValue) : value;
+  if (isEncodedValue(encoded)) codecNamed(codecs, encoded.codec);
 }
 
 function standsForValue(value: Json): value is Reference | HistoryLink {

@@ -5,6 +5,7 @@
  * Both can be stored and sent: see {@link writeError} and {@link readError}.
  */
 import type { Json, ProblemOut } from "../../protocol/answers.js";
+import { isEncodedValue, type EncodedValue } from "../../protocol/encoded-values.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
 import type { Fields, WrittenError } from "../../protocol/run.js";
 import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../protocol/trace.js";
@@ -136,12 +137,15 @@ export function writeError(error: unknown, traceOf: Tracer = receivedTrace): Wri
 }
 
 const remoteTraces = new WeakMap<object, Trace>();
+/** The whole error, if the other program has encoded it. */
+const encodedErrors = new WeakMap<object, EncodedValue>();
 
 /** What code in another program has thrown, if that is no Failure. So a step that throws it is retried. */
 export function remoteError(written: WrittenError): Error {
   const { message, code, cause } = written;
   const error = Object.assign(new Error(message, cause && { cause: readError(cause) }), code !== undefined && { code });
   remoteTraces.set(error, traceIn(written));
+  if (isEncodedValue(written.details)) encodedErrors.set(error, written.details);
   return error;
 }
 
@@ -163,7 +167,7 @@ function write(thrown: unknown, excerpt: Excerpt, causesLeft: number, traceOf: T
   const { message, cause } = thrown as { message?: unknown; cause?: unknown };
   const code = codeOf(thrown);
   const isOwn = thrown instanceof Failure || thrown instanceof SlctError;
-  const details = isOwn ? written(thrown.details) : undefined;
+  const details = isOwn ? written(thrown.details) : encodedErrors.get(thrown);
   const fields = isOwn ? ((thrown as Partial<Failure>).fields ?? {}) : fieldsOf(thrown, excerpt);
   return {
     message: typeof message === "string" && message !== "" ? wellFormed(message) : textOf(thrown, fields),

@@ -5,8 +5,9 @@
  * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where. In a
  * {@link Stored} value a `Uint8Array` has a form of its own (protocol/large-values.ts).
  */
+import type { EncodedValue } from "../../protocol/encoded-values.js";
 import { isHistoryLink } from "../../protocol/history.js";
-import { isBytes, isEscaped, isReference } from "../../protocol/large-values.js";
+import { isBytes, isEscaped, isOpaque } from "../../protocol/large-values.js";
 import type { Bytes, Escaped, Reference } from "../../protocol/large-values.js";
 import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
@@ -46,23 +47,23 @@ export function isStoredAsBytes(value: unknown): value is Uint8Array {
   return isUint8Array(value) && !("toJSON" in value);
 }
 
-/** A reference that was not replaced by its value, as in a host. Unlike a plain object, it is stored as a reference again. */
+/** A reference or an encoded value that was not replaced by its value, as in a host. Unlike a plain object, it is stored as it was. */
 class KeptReference {
-  constructor(reference: Reference) {
+  constructor(reference: object) {
     // An assignment to `__proto__` would set the prototype.
     Object.defineProperties(this, Object.getOwnPropertyDescriptors(reference));
   }
 }
 
-export function isKeptReference(value: unknown): value is Reference {
+export function isKeptReference(value: unknown): value is Reference | EncodedValue {
   return value instanceof KeptReference;
 }
 
-function formOf(part: unknown): Bytes | Escaped | Reference | undefined {
+function formOf(part: unknown): Bytes | Escaped | Reference | EncodedValue | undefined {
   if (typeof part !== "object" || part === null) return undefined;
   if (isKeptReference(part)) return { ...part };
   if (isStoredAsBytes(part)) return { $slct: "bytes", base64: toBase64(part) };
-  const isLookalike = "$slct" in part && (isReference(part) || isBytes(part) || isEscaped(part) || isHistoryLink(part));
+  const isLookalike = "$slct" in part && (isOpaque(part) || isBytes(part) || isEscaped(part) || isHistoryLink(part));
   return isLookalike ? { $slct: "escaped", json: JSON.stringify(part) } : undefined;
 }
 
@@ -71,7 +72,7 @@ function revived(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (isBytes(value)) return fromBase64(value.base64);
   if (isEscaped(value)) return unescaped(value);
-  if (isReference(value)) return new KeptReference(value);
+  if (isOpaque(value)) return new KeptReference(value);
   let copy: object | undefined;
   const members = value as Readonly<Record<string | number, unknown>>;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {

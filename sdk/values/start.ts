@@ -4,10 +4,9 @@
 import type { Json } from "../../protocol/answers.js";
 import { writeRun } from "../../protocol/format.js";
 import { isHistoryLink } from "../../protocol/history.js";
-import { carriesMessages } from "../../protocol/names.js";
 import type { CallbackBody, CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
-import { write, writeReadable, type Coding } from "./coding.js";
+import { writeSent, writeShared, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
@@ -22,6 +21,7 @@ import {
   withNeeds,
   withTimeLimit,
 } from "../../protocol/start.js";
+import { withKeptMessage } from "./kept-message.js";
 import type { ProcessRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
@@ -200,13 +200,14 @@ export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBo
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
   const { data } = sent ?? spawn;
   const state = firstState(spawn, data.minRelease ? writeRun(data) : data, Callback, sent?.select);
-  return [state, ...(sent ? newStates(sent.object, Callback) : [])];
+  return [withKeptMessage(state), ...(sent ? newStates(sent.object, Callback) : [])];
 }
 
 /** A new state as the service gets it. A message to an object has its input in its first select. */
 export async function writtenState(state: SpawnBody, coding: Coding): Promise<SpawnBody> {
   const Selects = await Promise.all((state.Selects ?? []).map((select) => writtenSelect(select, coding)));
-  return { ...state, Data: await write(coding, state.Data as object), Selects };
+  const { Data } = withKeptMessage({ ...state, Selects });
+  return { ...state, Data: await writeShared(coding, Data as object), Selects };
 }
 
 /** @param isCovered the codec covers the value that this case sends */
@@ -216,9 +217,9 @@ export async function writtenSelect(
   isCovered: (one: CaseBody) => boolean = () => false,
 ): Promise<SelectBody> {
   const written = async (one: CaseBody): Promise<CaseBody> => {
-    if (isCovered(one)) return { ...one, Data: await write(coding, one.Data as object) };
-    const isMessage = one.Data !== undefined && carriesMessages(one.Chan);
-    return isMessage ? { ...one, Data: await writeReadable(coding, one.Data) } : one;
+    if (isCovered(one)) return { ...one, Data: await writeShared(coding, one.Data as object) };
+    const Data = await writeSent(coding, one.Chan, one.Data);
+    return Data === one.Data ? one : { ...one, Data };
   };
   return { ...select, Cases: await Promise.all((select.Cases ?? []).map(written)) };
 }

@@ -59,6 +59,7 @@ import { runAttempt, type StepEnd } from "./attempt.js";
 import { dropWayOut, endIfInterrupted, isBreak, storedWreck } from "./broken.js";
 import { pauseIfExhausted } from "./exhaustion.js";
 import { spareForeignChildren } from "./foreign-children.js";
+import { withDecodedDetails } from "./heartbeats.js";
 import type { Arrival, Holder } from "./holder.js";
 import { shortened } from "../../protocol/shorten.js";
 import { stopping } from "../session/held.js";
@@ -89,7 +90,8 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
     );
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
-  const activation = await prepare(state, data, holder, runtime).catch(async (error: unknown) => {
+  const readable = await withDecodedDetails(runtime.codecs, state);
+  const activation = await prepare(readable, data, holder, runtime).catch(async (error: unknown) => {
     if (!isBreak(error) && !isRefusedRewind(data, error)) throw error;
     const broken = { id: state.ID, error, setting: settingOf(state, holder, runtime) };
     if (!(await endIfInterrupted(broken, await storedWreck(state, data, holder, runtime), holder, runtime)))

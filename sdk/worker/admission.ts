@@ -6,7 +6,7 @@ import type { Json, StateOut } from "../../protocol/answers.js";
 import { fieldsIn, needsOf, withStopped } from "../../protocol/definitions.js";
 import { has } from "../../protocol/frozen/features.js";
 import { factsOf, readData, workflowOf } from "../../protocol/format.js";
-import { isReference } from "../../protocol/large-values.js";
+import { isHidden, isReference } from "../../protocol/large-values.js";
 import { withTimeoutOfDefinition } from "../../protocol/rewind/data.js";
 import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
@@ -73,7 +73,7 @@ async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime):
   const overruling = await runtime.declarations.overruling(holder.client, { Type: process.name, ...name });
   const Limits = process.limits?.declared?.map(({ defined }) => defined) ?? [];
   const fields = process.isHosted ? [...fieldsIn({ Limits }), ...(overruling ? fieldsIn(overruling) : [])] : [];
-  const data = await withFields(found.data, fields, runtime.codingFor(holder));
+  const data = await withFields(found, fields, runtime.codingFor(holder));
   const own = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
   const input = task ? task.input : data.input;
   const needs = overruling ? (needsOf(overruling, input, own) ?? withStopped(own, overruling, input)) : own;
@@ -92,10 +92,12 @@ function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
   return code !== undefined && code.version !== version;
 }
 
-/** A host keeps the reference of a large input, but limits read its fields. */
-async function withFields(data: Found["data"], fields: readonly string[], coding: Coding): Promise<Found["data"]> {
+/** A host does not read a large or encoded input, but limits read its fields. */
+async function withFields({ process, data }: Found, fields: readonly string[], coding: Coding): Promise<Found["data"]> {
   const { input } = data;
-  if (fields.length === 0 || !isReference(input)) return data;
+  if (fields.length === 0) return data;
+  if (process.fieldsOf && isHidden(input)) return { ...data, input: await process.fieldsOf(input, fields) };
+  if (!isReference(input)) return data;
   return { ...data, input: (await coding.store?.fields(input, fields, coding)) ?? input };
 }
 

@@ -43,7 +43,10 @@ export class Declarations {
   ) {
     const workflows = (processes as readonly AnyProcess[]).map((one) => definitionOf(one, { Version: one.version }));
     const tasks = activities.map(({ activity }) =>
-      definitionOf({ ...activity, accepts: activity.options.accepts }, { Activity: activity.activity }),
+      definitionOf(
+        { ...activity, accepts: activity.options.accepts, requireCodec: activity.options.requireCodec },
+        { Activity: activity.activity },
+      ),
     );
     this.#all = withStrictest([...workflows, ...tasks], warn);
     this.#warn = warn;
@@ -131,7 +134,10 @@ export class Declarations {
   }
 }
 
-type Source = Pick<AnyProcess, "name" | "timeout" | "priority" | "limits"> & { readonly accepts?: object | undefined };
+type Source = Pick<AnyProcess, "name" | "timeout" | "priority" | "limits"> & {
+  readonly accepts?: object | undefined;
+  readonly requireCodec?: boolean | undefined;
+};
 
 function definitionOf(source: Source, name: Pick<DefinitionOut, "Version" | "Activity">): DefinitionOut {
   const { timeoutMs, priority } = optionsOf(source);
@@ -141,6 +147,7 @@ function definitionOf(source: Source, name: Pick<DefinitionOut, "Version" | "Act
     Timeout: timeoutMs && timeoutMs / 1000,
     Priority: priority,
     Schema: source.accepts && true,
+    RequireCodec: source.requireCodec || undefined,
     Limits: source.limits?.declared?.map(({ defined }) => defined) ?? [],
   };
 }

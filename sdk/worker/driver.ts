@@ -3,10 +3,12 @@
  */
 import type { StateOut } from "../../protocol/answers.js";
 import { withoutPlaces } from "../../protocol/trace.js";
+import { codecForAll } from "../values/codec.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
 import type { Call, Effect, Event, HandOut, Outcome, Report, RequestId, RunEvent, Settings } from "../session/types.js";
 import { SlctError } from "../values/errors.js";
+import { withEncodedDetails } from "./heartbeats.js";
 import { activate } from "./activation.js";
 import { Holder } from "./holder.js";
 import { subjectOf } from "./logger.js";
@@ -118,8 +120,10 @@ export class Driver {
     };
     let outcome: Outcome;
     try {
+      const codec = codecForAll(this.#runtime.codecs);
+      const stored = codec && call.kind === "extend" ? await withEncodedDetails(codec, call) : this.#storable(call);
       outcome = {
-        answer: await this.#service(this.#storable(call), { signal: controller.signal, onUnknown, onRetry }),
+        answer: await this.#service(stored, { signal: controller.signal, onUnknown, onRetry }),
       };
     } catch (error) {
       outcome = { error };

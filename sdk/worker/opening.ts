@@ -5,7 +5,7 @@ import { bugInMove } from "../../protocol/pauses.js";
 import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
-import { write } from "../values/coding.js";
+import { writeShared } from "../values/coding.js";
 import { SlctError, unless } from "../values/errors.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
@@ -66,7 +66,7 @@ export async function endedAgain(state: StateOut, data: DoneData, holder: Holder
   if (!state.Selects.some(({ ID }) => ID.startsWith(repairSelect))) return { Cancel, Failed: data.failed };
   const Chan = resultChannel(state.ID);
   const isOpen = client && !(await client.getChannel(Chan).catch(unless("not_found")))?.Closed;
-  const Close = isOpen ? [{ Chan, Value: await write(runtime.codingFor(holder), data.result) }] : [];
+  const Close = isOpen ? [{ Chan, Value: await writeShared(runtime.codingFor(holder), data.result) }] : [];
   return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
 

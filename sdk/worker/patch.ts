@@ -3,12 +3,19 @@
  */
 import { forNewWorkers } from "../../protocol/format.js";
 import { replacedInRun } from "../../protocol/large-values.js";
-import { carriesMessages } from "../../protocol/names.js";
 import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import type { Request } from "../interpreter/for-worker.js";
 import type { Patch } from "../session/types.js";
 import { sealed } from "../values/codec.js";
-import { hasNewForm, needsWriting, withReferences, write, writeReadable, type Coding } from "../values/coding.js";
+import {
+  hasNewForm,
+  needsWriting,
+  withReferences,
+  write,
+  writeSent,
+  writeShared,
+  type Coding,
+} from "../values/coding.js";
 import { writtenSelect, writtenState } from "../values/start.js";
 
 export interface Written {
@@ -27,10 +34,12 @@ export async function patchOf({ body, covered }: Request, coding: Coding): Promi
   const needsNewWorker = [Data, ...entries].some(hasNewForm);
   const writePart = (part: unknown) => write(coding, part as object);
   const writeClose = async (close: string | CloseItem) => {
-    if (typeof close === "string" || !covered.has(close) || !close.Value) return close;
-    if (covered.get(close) === "value") return { ...close, Value: await writePart(close.Value) };
-    const Value = carriesMessages(close.Chan) ? await writeReadable(coding, close.Value) : close.Value;
-    return { ...close, Value: await sealed(coding.codecs, Value) };
+    if (typeof close === "string" || !covered.has(close) || close.Value === undefined) return close;
+    const { Chan, Value } = close;
+    // A node passes the batch of a stream on as it is, so that needs no readable parts.
+    if (Value && covered.get(close) === "value")
+      return { ...close, Value: await (Array.isArray(Value) ? write : writeShared)(coding, Value) };
+    return { ...close, Value: await sealed(coding.codecs, await writeSent(coding, Chan, Value)) };
   };
   const writeState = async (state: SpawnBody) => (covered.has(state) ? writtenState(state, coding) : state);
   const writeSelect = (select: SelectBody) => writtenSelect(select, coding, (one) => covered.has(one));

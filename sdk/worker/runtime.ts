@@ -3,7 +3,7 @@
  */
 import { systemClock, type Clock } from "../client/clock.js";
 import { storesOf } from "../client/access.js";
-import { codecList, type Codec, type Codecs } from "../values/codec.js";
+import { codecForAll, codecList, type Codec, type Codecs } from "../values/codec.js";
 import type { Coding } from "../values/coding.js";
 import type { SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
@@ -84,7 +84,7 @@ export class Runtime {
   readonly declarations: Declarations;
   readonly surroundings: Pick<
     Settings,
-    "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "nowMs" | "worker"
+    "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "coversAll" | "nowMs" | "worker"
   >;
   readonly reports: Reports;
   readonly unread: Unread;
@@ -119,6 +119,7 @@ export class Runtime {
       foreignMs,
       interceptors,
       isEncoded: this.codecs.length > 0,
+      coversAll: codecForAll(this.codecs) !== undefined,
       nowMs: () => clock.now(),
       worker,
     };

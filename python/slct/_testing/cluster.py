@@ -3,10 +3,13 @@
 import functools
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime, timedelta, timezone
 from typing import Any, TypeVar
 
 from .._client import AsyncClient, Client
+from .._codec import Codec
+from .._codecs import Codecs
 from .._errors import SlctError
 from .._interceptors import Interceptor
 from .._request import Duration, given, milliseconds
@@ -36,6 +39,7 @@ class Cluster:
         self._server = server
         self._large_values = large_values
         self._workers: list[TestWorker] = []
+        self._codec: Codec | Sequence[Codec] | None = None
         self._patience = Patience()
         self._control = Control(self.url, self._watch)
         self._bugs = Bugs()
@@ -47,7 +51,13 @@ class Cluster:
     @functools.cached_property
     def plain_client(self) -> Client:
         """Its calls do not wait for steps, and do not move the time."""
-        return Client(self.url, namespace="", token="")
+        return Client(self.url, namespace="", token="", codec=self._codec)
+
+    def set_codec(self, codec: Codec | Sequence[Codec] | None) -> None:
+        """Gives this codec to the clients of the cluster, and to the workers that start from now on."""
+        self._codec = codec
+        for client in (self.client, self.async_client, self.plain_client):
+            client._namespace = replace(client._namespace, codecs=Codecs(codec))
 
     @property
     def now(self) -> datetime:
@@ -87,7 +97,9 @@ class Cluster:
         options: dict[str, Any] = {"workflows": workflows, "steps": steps, "schedules": schedules, "batches": batches}
         options |= {"scheduler": scheduler, "interceptors": interceptors}
         limits = {"cached": cached, "runs": runs, "concurrency": concurrency}
-        self._workers.append(TestWorker(self.url, self._control, activities or {}, guard, {**options, **limits}))
+        self._workers.append(
+            TestWorker(self.url, self._control, activities or {}, guard, options | limits, self._codec)
+        )
         return self._workers[-1]
 
     def explore(
@@ -140,6 +152,7 @@ class Cluster:
         options = given(Runs=runs, Seed=seed, Plan=plan, FailSteps=step_names(fail_steps), Cancel=cancel)
         with Cluster(self._server, seed, self._large_values) as stage:
             stage.patience = self.patience
+            stage.set_codec(self._codec)
             start = functools.partial(stage.worker, steps=steps, batches=batches, guard=guard)
             options["Worker"] = start(before, activities=activities).name
             if new:

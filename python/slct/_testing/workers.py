@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 
 from .. import _background
 from .._client import Client
+from .._codec import Codec
 from .._session import Session
 from .._worker import Worker
 from .._workflows.service import Service
@@ -60,9 +61,15 @@ class TestWorker:
     __test__ = False
 
     def __init__(
-        self, url: str, control: Control, activities: Activities, guard: bool, options: dict[str, Any]
+        self,
+        url: str,
+        control: Control,
+        activities: Activities,
+        guard: bool,
+        options: dict[str, Any],
+        codec: Codec | Sequence[Codec] | None,
     ) -> None:
-        client = Client(url, namespace="", token="")
+        client = Client(url, namespace="", token="", codec=codec)
         self._control = control
         self._transport = client._transport = Plain(url)
         mode = "pause" if guard else "off"

@@ -5,6 +5,7 @@ It runs in `_background`. Only `heartbeat` and `publish` are called by the threa
 
 import asyncio
 import functools
+import logging
 import threading
 from collections import deque
 from collections.abc import Callable
@@ -12,10 +13,12 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any
 
+from .._codecs import Codecs
 from .._errors import SlctError
 from .._forms import to_json
 from .._large import Large, size_text, without_store
 from .._transfers import Transfers, is_lasting
+from .coding import decode_if_possible, encode_outcome
 from .execution import Info
 from .executions import ENVELOPE_BYTES
 from .mailbox import Mailbox
@@ -24,6 +27,8 @@ from .step_context import StepContext
 from .step_definitions import StepCall
 from .step_runner import CANCELLED, StepRunner
 from .wire import Wire
+
+log = logging.getLogger("slct.worker")
 
 # In seconds after the end of its session: an attempt that no host has asked for is stopped, and later forgotten.
 UNCLAIMED_MAX = 30
@@ -43,11 +48,11 @@ _STREAM_LOST = {
 
 
 class Attempt:
-    def __init__(self, message: Wire, info: Info, session: Session, io: Mailbox) -> None:
+    def __init__(self, message: Wire, info: Info, session: Session, io: Mailbox, codecs: Codecs) -> None:
         self.id: str = message["ID"]
-        self.step = StepContext(
-            info.id, message["Key"], message["Attempt"], message.get("LastDetails"), self, info.headers
-        )
+        self._codecs = codecs
+        last_details = decode_if_possible(codecs, message.get("LastDetails"))
+        self.step = StepContext(info.id, message["Key"], message["Attempt"], last_details, self, info.headers)
         self.outcome: Wire | None = None
         self.timers: list[asyncio.TimerHandle] = []
         self._io = io
@@ -67,13 +72,15 @@ class Attempt:
 
     def heartbeat(self, details: Any) -> None:
         if details is not None:
-            self._details = b"," + self._fields({"Value": details}, "The details of a heartbeat have")
+            self._details = b"," + self._fields(
+                {"Value": self._codecs.encode(details)}, "The details of a heartbeat have"
+            )
         if not self._has_beaten:
             self._has_beaten = True
             self._io.post(self._io.loop.call_later, HEARTBEAT_EVERY, self._send_heartbeat)
 
     def publish(self, stream: str, value: Any) -> Future[None] | None:
-        fields = b"," + self._fields({"Stream": stream, "Value": value}, "A published value has")
+        fields = b"," + self._fields({"Stream": stream, "Value": self._codecs.encode(value)}, "A published value has")
         stored: Future[None] | None = None
         with self._lock:
             self._unconfirmed_bytes += len(fields)
@@ -201,7 +208,7 @@ class Attempts:
             if not attempt.attach(session, n):
                 self._cancel(attempt)
         elif (found := find(message["Run"], message["Op"])) is not None:
-            attempt = self._asked[n] = Attempt(message, found[0], session, self._io)
+            attempt = self._asked[n] = Attempt(message, found[0], session, self._io, self._transfers.codecs)
             self._running += 1
             self._runner.start(found[1], attempt.step, functools.partial(self._on_end, attempt, found[1]))
         else:
@@ -252,7 +259,13 @@ class Attempts:
                 await asyncio.wait_for(self._is_idle.wait(), timeout)
 
     def _on_end(self, attempt: Attempt, call: StepCall, outcome: Wire) -> None:
-        outcome = call.ended(outcome)
+        codecs = self._transfers.codecs
+        if codecs.writer and "Error" in outcome and not outcome.get("Final") and not attempt.step.cancelled:
+            # The warning of the host lacks the message.
+            log.warning(
+                "Step %s (%s) failed: %s", call.definition.name, attempt.step.run_id, outcome["Error"]["Message"]
+            )
+        outcome = encode_outcome(codecs, call.ended(outcome))
         if isinstance(outcome.get("Value"), Large):
             upload = asyncio.create_task(self._upload(attempt, outcome))
             self._uploads.add(upload)

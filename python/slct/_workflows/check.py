@@ -98,7 +98,7 @@ class _Downloads(Transfers):
     async def put(
         self, large: Large, gives_up: Callable[[], bool] = lambda: False, recent: Recent | None = None
     ) -> Any:
-        return large.reference(f"slctv1~check~~0~{'0' * 24}~{large.sha256}")
+        return large.encoded(self.codecs).reference(f"slctv1~check~~0~{'0' * 24}~{large.sha256}")
 
 
 def _names(names: Sequence[str]) -> list[str] | None:
@@ -121,7 +121,7 @@ def _replay(
     try:
         while (message := messages.get()) is not None:
             if message["Is"] == "session":
-                executions = Executions(definitions, session.bytes_max)
+                executions = Executions(definitions, session.bytes_max, codecs=transfers.codecs)
             elif message["Is"] == "report":
                 report: Wire = message["Report"]
                 for finding in report["findings"]:

@@ -153,6 +153,7 @@ def workflow(
     labels: Sequence[str] = (),
     migrate: bool = False,
     idempotency_keys: Literal["random", "id"] | None = None,
+    require_codec: bool = False,
 ) -> _Decorator:
     """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
 
@@ -168,6 +169,7 @@ def workflow(
         migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.
         idempotency_keys: With `"id"`, the keys of a run and of its children follow from the ID of the run. So a run
             that is started again with its ID, as after a restore, repeats its steps with the same keys.
+        require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
     """
     options = given(
         Concurrency=_write_limits(concurrency),
@@ -178,6 +180,7 @@ def workflow(
         Labels=([labels] if isinstance(labels, str) else list(labels)) or None,
         Migrate=migrate or None,
         IdempotencyKeys=idempotency_keys,
+        RequireCodec=require_codec or None,
     )
 
     def define(function: Callable[..., Any], /) -> Workflow[Any, Any]:

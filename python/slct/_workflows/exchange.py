@@ -4,6 +4,7 @@ The host passes references on untouched, so large values are downloaded before a
 """
 
 import asyncio
+import logging
 from collections.abc import Callable, Coroutine
 from typing import Any
 
@@ -11,9 +12,12 @@ from .._errors import SlctError
 from .._forms import forms_in, references_in, to_json
 from .._large import Large
 from .._transfers import Recent, Transfers
+from .coding import decode_event, fields_of
 from .executions import Draft, write_turns
 from .failures import write_bug
 from .wire import Wire
+
+log = logging.getLogger("slct.worker")
 
 
 class Exchange:
@@ -29,13 +33,16 @@ class Exchange:
         self._is_closed = False
 
     def take(self, message: Wire) -> None:
-        """Takes `turns` or `forget`."""
+        """Takes `turns`, `forget` or `fields`."""
+        if message["Is"] == "fields":
+            self._start(self._tell_fields(message))
+            return
         run = message["Run"]
         if message["Is"] == "forget":
             self._recent.pop(run, None)
         if message["Is"] == "forget" and run in self._downloading:
             self._downloading[run] = message
-        elif message["Is"] == "turns" and any(forms_in(_values_of(message["Turns"]))):
+        elif message["Is"] == "turns" and (self._transfers.codecs or any(forms_in(_values_of(message["Turns"])))):
             self._downloading[run] = None
             self._start(self._download(message))
         else:
@@ -66,6 +73,8 @@ class Exchange:
         count = next((at for at in range(1, len(turns)) if references_in(_values_of([turns[at]]))), len(turns))
         recent = self._recent.setdefault(message["Run"], {})
         try:
+            for event in (event for turn in turns[:count] for event in turn):
+                decode_event(self._transfers.codecs, event)
             for holder, name in _places_in(turns[:count]):
                 holder[name] = await self._transfers.get(holder[name], recent)
             self._deliver({**message, "Turns": turns[:count]})
@@ -73,6 +82,14 @@ class Exchange:
             self._send(write_turns(message["N"], [to_json([write_bug(error)])]))
         if (forget := self._downloading.pop(message["Run"], None)) is not None:
             self.take(forget)
+
+    async def _tell_fields(self, question: Wire) -> None:
+        answer = {"Is": "fields", "N": question["N"]}
+        try:
+            answer["Value"] = fields_of(await self._transfers.get(question["Value"]), question["Fields"])
+        except SlctError as error:
+            log.error("The worker cannot read the input of a run for its limits: %s", error)
+        self._send(to_json(answer))
 
     async def _upload(self, draft: Draft) -> None:
         recent = self._recent.setdefault(draft.run, {})

@@ -4,9 +4,11 @@ import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from .._codecs import Codecs
 from .._errors import SlctError
 from .._forms import is_reference, to_json
 from .._large import Large, size_text, without_store
+from .coding import encode_command
 from .definitions import Definitions
 from .execution import Info
 from .failures import write_bug
@@ -104,7 +106,9 @@ class Executions:
         bytes_max: int,
         guard: GuardMode = "warn",
         interception: Interception | None = None,
+        codecs: Codecs | None = None,
     ) -> None:
+        self._codecs = codecs or Codecs()
         extend_standard_library()
         self._guard = Guard(guard)
         self._interception = interception
@@ -160,7 +164,7 @@ class Executions:
         turns: list[bytes] = []
         size = 0
         for events in message["Turns"]:
-            commands = driver.turn(events)
+            commands = [encode_command(self._codecs, one) for one in driver.turn(events)]
             on_turn()
             if any(map(_is_large, commands)):
                 return Draft(message["N"], message["Run"], turns, commands, self._bytes_max - size)

@@ -25,6 +25,7 @@ from .._settings import Settings
 from .._transfers import Transfers
 from .attempts import Attempts
 from .blockage import leave_when_blocked
+from .coding import decode_if_possible, encode_declaration
 from .definitions import Definitions
 from .exchange import Exchange
 from .executions import Executions
@@ -79,7 +80,8 @@ class Service:
         self._program = Mailbox(asyncio.get_running_loop())
         self._io = Mailbox(_background.loop())
         self._reports = Reports(setup.definitions, setup.hooks, setup.metrics, self._program)
-        self._declaration = setup.definitions.declare() | setup.options | self._reports.declare()
+        declared = encode_declaration(transfers.codecs, setup.definitions.declare())
+        self._declaration = declared | setup.options | self._reports.declare()
         self._runner = StepRunner(self._program, self._io, setup.fakes, setup.hooks.step)
         self._attempts = Attempts(self._runner, self._io, transfers)
         self._session: Session | None = None
@@ -179,14 +181,14 @@ class Service:
             self._on_open(session)
         elif executions is None:
             return
-        elif kind in ("turns", "forget"):
+        elif kind in ("turns", "forget", "fields"):
             exchange.take(message)
         elif kind == "attempt":
             self._attempts.begin(message, session, executions.step)
         elif kind in ("abort", "stored", "saved"):
             self._attempts.take(message)
         elif kind in KINDS:
-            self._reports.take(message)
+            self._reports.take(decode_if_possible(self._transfers.codecs, message) or message)
 
     def _in_program(self, exchange: Exchange, executions: Executions, message: Wire) -> None:
         self._progress.note()
@@ -196,7 +198,11 @@ class Service:
 
     def _on_open(self, session: Session) -> None:
         self._executions = Executions(
-            self._setup.definitions, session.bytes_max, self._setup.guard, self._reports.interception
+            self._setup.definitions,
+            session.bytes_max,
+            self._setup.guard,
+            self._reports.interception,
+            self._transfers.codecs,
         )
         # On a busy machine, one turn that starts thousands of steps can take longer than a block may last.
         self._progress.probe = self._executions.count_commands

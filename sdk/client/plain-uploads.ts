@@ -1,0 +1,39 @@
+/**
+ * Keeps a client from uploading a plain value for a run whose definition requires a codec. A node refuses such a value only after
+ * its upload, and the store would then keep it.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { codecRequiredText, newestOf } from "../../protocol/definitions.js";
+import { inlineBytesMax } from "../../protocol/large-values.js";
+import { typeOf } from "../../protocol/names.js";
+import { knownDefinitions } from "../../runs/definitions.js";
+import { utf8Length } from "../values/bytes.js";
+import { codecForAll } from "../values/codec.js";
+import { SlctError } from "../values/errors.js";
+import { inlineValuesMax, survey } from "../values/size.js";
+import { serviceOf, type Access } from "./access.js";
+import type { CallOptions } from "./request.js";
+
+interface Upload {
+  /** Of the run that gets the value, or of one of its channels. */
+  readonly id: string;
+  readonly value: Json | undefined;
+  readonly activity?: string | undefined;
+  /** Only a codec for all values covers it. */
+  readonly needsAll?: boolean;
+}
+
+/** It makes a request only for a large value. @throws SlctError `bad_request` */
+export async function checkUpload(access: Access, upload: Upload, options: CallOptions): Promise<void> {
+  const isEncoded = upload.needsAll ? codecForAll(access.codecs) !== undefined : access.codecs.length > 0;
+  if (isEncoded || !isLarge(upload.value)) return;
+  const definition = newestOf(await knownDefinitions(serviceOf(access, options), typeOf(upload.id)), upload.activity);
+  if (!definition?.RequireCodec) return;
+  const details = { reason: "codec_required" };
+  throw new SlctError("bad_request", codecRequiredText(definition), { status: 400, details });
+}
+
+function isLarge(value: Json | undefined): boolean {
+  const { bytesMax, values } = survey(value);
+  return bytesMax > inlineBytesMax && (values > inlineValuesMax || utf8Length(JSON.stringify(value)) > inlineBytesMax);
+}

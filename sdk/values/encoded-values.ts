@@ -1,0 +1,188 @@
+/**
+ * Encodes the user's values in what leaves a program, and decodes them in what arrives. protocol/encoded-values.ts has the forms.
+ *
+ * Only a codec with `covers: "all"` writes these forms. Every program with that codec reads them.
+ */
+import type { Json } from "../../protocol/answers.js";
+import {
+  asEncodedText,
+  encodedErrorMessage,
+  encodedValueOf,
+  isEncodedChannelValue,
+  isEncodedValue,
+  readEncodedText,
+  type EncodedValue,
+} from "../../protocol/encoded-values.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { present } from "../../protocol/frozen/present.js";
+import { isHistoryLink } from "../../protocol/history.js";
+import { isReference } from "../../protocol/large-values.js";
+import { carriesMessages, isAnswerChannel, scheduleName } from "../../protocol/names.js";
+import { isEnvelope, type WrittenError } from "../../protocol/run.js";
+import { errorOut } from "../../protocol/summary.js";
+import { toBase64 } from "./bytes.js";
+import { codecForAll, decode, type Codec, type Codecs } from "./codec.js";
+import { restore } from "./json.js";
+
+type Members = { readonly [name: string]: Json | undefined };
+
+function isRecord(value: unknown): value is Members {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+// ------------------------------------------------------------------------------------------------------------- writing
+
+export async function encodeValue(codec: Codec, value: unknown): Promise<EncodedValue> {
+  return encodedValueOf(codec.name, toBase64(await codec.encode(JSON.stringify(value))));
+}
+
+/** A value that a program sends to a channel, or with which it closes one. */
+export async function encodeSent<T>(codecs: Codecs, chan: unknown, sent: T): Promise<T> {
+  const codec = codecForAll(codecs);
+  if (codec === undefined || sent === undefined || isEncodedChannelValue(sent)) return sent;
+  if (isOwnMessage(chan, sent)) return encodeMessage(codec, sent, isOfScheduler(chan));
+  return { $slct: "encoded", value: await encodeValue(codec, sent) } as T;
+}
+
+/** Whether it is a signal, a request, an answer, a result, or a message to an object. Nodes and hosts read their other fields. */
+export function isOwnMessage(chan: unknown, sent: unknown): boolean {
+  const isOwnChannel = carriesMessages(chan) || isAnswerChannel(chan) || resultOwner(String(chan)) !== undefined;
+  return isOwnChannel && isRecord(sent) && ("value" in sent || "error" in sent || "handler" in sent);
+}
+
+/** @param name of a workflow, or of a channel */
+export function isOfScheduler(name: unknown): boolean {
+  return typeof name === "string" && name.startsWith(scheduleName);
+}
+
+/**
+ * A message or the data of a new run, with the user's parts encoded.
+ * @param isForScheduler a host may execute the scheduler, so it must be able to read all but the input of the schedule
+ */
+export async function encodeMessage<T>(codec: Codec, message: T, isForScheduler = false): Promise<T> {
+  const { value, input, task, dates, headers, request, error, why, received } = message as Members;
+  const encodeInput = isForScheduler ? encodeForScheduler : task ? encodeTask : encodeStored;
+  const encodeResult = async (result: Members) => ({
+    ...result,
+    Data: await encodeSent([codec], result["Chan"], result["Data"]),
+  });
+  const encoded = {
+    value: await encodeStored(codec, value),
+    input: await encodeInput(codec, input),
+    // The paths of dates have the names of fields.
+    dates: Array.isArray(dates) ? await encodeValue(codec, dates) : undefined,
+    headers: isRecord(headers) ? await encodeHeaders(codec, headers) : undefined,
+    request: await encodeText(codec, request),
+    error: isRecord(error) ? await (why === undefined ? encodeError : encodeRefusal)(codec, error) : undefined,
+    received: Array.isArray(received) ? await Promise.all((received as Members[]).map(encodeResult)) : undefined,
+  };
+  return { ...message, ...present(encoded) };
+}
+
+/** A codec has written what a reference or a link stands for. */
+async function encodeStored(codec: Codec, value: Json | undefined): Promise<Json | undefined> {
+  if (value === undefined || isEncodedValue(value) || isReference(value) || isHistoryLink(value)) return value;
+  return encodeValue(codec, value);
+}
+
+/** A node reads the name and the options of an activity from the input of its task. */
+async function encodeTask(codec: Codec, task: Json | undefined): Promise<unknown> {
+  return isRecord(task) ? { ...task, input: await encodeStored(codec, task["input"]) } : task;
+}
+
+/** A message of a schedule, the plan in it, or the input of a queued run. */
+async function encodeForScheduler(codec: Codec, given: Json | undefined): Promise<unknown> {
+  if (!isRecord(given) || given["input"] === undefined) return given;
+  if ("handler" in given) return encodeMessage(codec, given, true);
+  // A plan has its input in the stored form, which the message has escaped once more.
+  return encodeMessage(codec, "times" in given ? { ...given, input: restore({ value: given["input"] }) } : given);
+}
+
+async function encodeText(codec: Codec, text: Json | undefined): Promise<Json | undefined> {
+  return typeof text !== "string" || readEncodedText(text) ? text : asEncodedText(await encodeValue(codec, text));
+}
+
+/** The names stay readable, because a host merges headers by them. */
+async function encodeHeaders(codec: Codec, headers: Members): Promise<object> {
+  const encodeOne = async ([name, text]: [string, Json | undefined]) => [name, await encodeText(codec, text)] as const;
+  return Object.fromEntries(await Promise.all(Object.entries(headers).map(encodeOne)));
+}
+
+async function encodeError(codec: Codec, error: Members): Promise<object> {
+  if (error["message"] === encodedErrorMessage && isEncodedValue(error["details"])) return error;
+  const { code, maybeDone } = error;
+  return { message: encodedErrorMessage, ...present({ code, maybeDone }), details: await encodeValue(codec, error) };
+}
+
+/** The route `ask` passes on only the message and the code of a refusal. */
+async function encodeRefusal(codec: Codec, error: Members): Promise<object> {
+  return { ...error, message: await encodeText(codec, error["message"]) };
+}
+
+// ------------------------------------------------------------------------------------------------------------- reading
+
+/**
+ * Decodes all encoded values, strings and errors in this JSON. Parts without these keep their identity.
+ * @throws SlctError `bad_answer` if no codec in `codecs` reads one of the values
+ */
+export async function decodeValues<T>(codecs: Codecs, json: T): Promise<T> {
+  const pending = new Map<unknown, () => Promise<unknown>>();
+  replaced(json, (part) => {
+    const read = readerOf(codecs, part);
+    if (read) pending.set(part, read);
+    return read !== undefined ? { by: part } : undefined;
+  });
+  if (pending.size === 0) return json;
+  const decoded = new Map<unknown, { readonly by: unknown }>();
+  await Promise.all(Array.from(pending, async ([part, read]) => decoded.set(part, { by: await read() })));
+  return replaced(json, (part) => decoded.get(part)) as T;
+}
+
+/** Undefined if this part is not encoded. */
+function readerOf(codecs: Codecs, part: unknown): (() => Promise<unknown>) | undefined {
+  if (typeof part === "string") {
+    const encoded = readEncodedText(part);
+    // Nothing escapes a string of a user that only looks so.
+    return encoded && (() => decodeValue(codecs, encoded).catch(() => part));
+  }
+  if (!isRecord(part)) return undefined;
+  if (isEncodedValue(part)) return () => decodeValue(codecs, part);
+  if (isEncodedChannelValue(part)) return () => decodeValue(codecs, part.value);
+  const { message, details, maybeDone, Message, Details } = part;
+  if (message === encodedErrorMessage && isEncodedValue(details))
+    return async () => ({ ...(await errorIn(codecs, details)), ...present({ maybeDone }) });
+  if (Message !== encodedErrorMessage || !isEncodedValue(Details)) return undefined;
+  return async () => errorOut(await errorIn(codecs, Details));
+}
+
+async function errorIn(codecs: Codecs, encoded: EncodedValue): Promise<WrittenError> {
+  return (await decodeValue(codecs, encoded)) as WrittenError;
+}
+
+async function decodeValue(codecs: Codecs, { codec, base64, isSignal }: EncodedValue): Promise<Json | undefined> {
+  const decoded = await decode(codecs, { codec, bytes: base64 });
+  return isSignal && isRecord(decoded) ? decoded["value"] : decoded;
+}
+
+function replaced(json: unknown, replace: (part: unknown) => { readonly by: unknown } | undefined): unknown {
+  const replacement = replace(json);
+  if (replacement) return replacement.by;
+  if (typeof json !== "object" || json === null) return json;
+  const members = json as Readonly<Record<string | number, unknown>>;
+  let copy: object | undefined;
+  for (const key of Array.isArray(json) ? json.keys() : Object.keys(json)) {
+    const member = replaced(members[key], replace);
+    if (member === members[key]) continue;
+    copy ??= Array.isArray(json) ? [...(json as unknown[])] : { ...json };
+    // An assignment to `__proto__` would set the prototype.
+    Object.defineProperty(copy, key, { value: member });
+  }
+  return copy ?? json;
+}
+
+/** A host cannot open the envelope of a signal, so it passes that on to its worker as the value. */
+export function signalForHost(sent: Json | undefined): Json | undefined {
+  if (!isEnvelope(sent)) return sent;
+  const { codec, bytes, values } = sent;
+  return { value: { ...encodedValueOf(codec, bytes), isSignal: true, ...(values && { values }) } };
+}

@@ -1,0 +1,248 @@
+/** A codec with `covers: "all"` lets no value of a user leave the program in plain text, and the code still gets each one. */
+import { describe, expect, test } from "vitest";
+import { recv, send, take, type Client } from "../../../../sdk/client.js";
+import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import { activity, batch, encrypted, Failure, flow, flows, flowWorkflows, implement } from "../../../../sdk/sdk.js";
+import { object, step, typed, workflow, type Json } from "../../../../sdk/sdk.js";
+import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster({ largeValues: true });
+
+const key = new Uint8Array(32).fill(7);
+const codec = encrypted(key, { covers: "all" });
+const secret = "marked-secret";
+const dated = { [secret]: new Date(5) };
+const large = secret.repeat(25_000);
+const headers = { tenant: secret };
+
+const requests = { echo: { input: typed<string>(), output: typed<string>() } };
+const listener = workflow("listener", { version: 1, signals: { note: typed<unknown>() }, requests }, async (p) => {
+  const { value, headers } = await p.select({ note: p.inbox("note") });
+  return { value, headers };
+});
+const teller = workflow("teller", { version: 1 }, async (p, value: unknown) => {
+  const child = p.spawn(listener, null);
+  await p.tell(child.id, "note", value);
+  return child.result;
+});
+const desk = workflow("desk", { version: 1, requests }, async (p) => {
+  const first = await p.request("echo");
+  first.reply(first.value);
+  const second = await p.request("echo");
+  second.refuse(second.value);
+});
+const promising = workflow("promising", { version: 1 }, async (p) => {
+  const promise = p.promise();
+  await p.send("ids", promise.id);
+  return promise.then(null, (error: Failure) => error.message);
+});
+const relay = workflow("relay", { version: 1 }, async (p) => {
+  const value = await p.recv("first");
+  await p.send("second", value);
+  p.close("third", value);
+});
+const sleeper = workflow("sleeper", { version: 1 }, (p) => p.sleep("1h"));
+const echo = workflow("echo", { version: 1 }, (p, input: Json) => Promise.resolve([input, p.headers]));
+const failing = workflow("failing", { version: 1 }, () => Promise.reject(new Failure(secret, { details: secret })));
+const rows = batch("rows", echo, { maxSize: 1, maxWait: "1s" });
+const account = object(
+  "account",
+  { version: 1 },
+  { initial: () => null, handlers: { echo: (_, one: unknown) => one } },
+);
+const resumed = activity<string, Json>("jobs", "resumed");
+const beating = implement(resumed, async (input, a) => {
+  await a.publish("progress", input);
+  if (a.attempt > 1) return a.lastDetails ?? null;
+  a.heartbeat(input);
+  await new Promise<void>((resolve) => cluster.time.after(0, resolve));
+  throw new Error(input);
+});
+const own = [listener, teller, desk, promising, relay, sleeper, echo, failing, rows];
+const workflows = [...own, ...account.workflows, ...scheduler.workflows, ...flowWorkflows()];
+
+async function resultOfEcho(client: Client): Promise<unknown> {
+  await cluster.advance("61s");
+  return client.result((await client.listRuns({ type: "echo" })).Runs[0]?.ID ?? "");
+}
+
+async function promiseOf(client: Client) {
+  const run = await client.start(promising, null);
+  return { run, id: await client.recv("ids", { wait: "1m" }).then(({ value }) => value as string) };
+}
+
+/** What a program does, and what it must get. */
+const uses: Record<string, [(client: Client) => Promise<unknown>, unknown]> = {
+  "the signal of a workflow": [
+    async (client) => (await client.start(teller, dated, { headers, request: secret })).result(),
+    { value: dated, headers },
+  ],
+  "a large signal": [async (client) => (await client.start(teller, large)).result(), { value: large, headers: {} }],
+  "a start with a signal": [
+    async (client) => (await client.startAndTell(listener, null, "note", secret, { id: "1", headers })).result(),
+    { value: secret, headers },
+  ],
+  requests: [
+    async (client) => {
+      const run = await client.start(desk, null);
+      return [await run.ask("echo", secret), (await failureOf(run.ask("echo", secret))).message];
+    },
+    [secret, secret],
+  ],
+  "a message to an object": [
+    async (client) => (await client.start(account.of("a").echo, dated, { headers })).result(),
+    dated,
+  ],
+  "a delayed message": [
+    async (client) => (await client.start(account.of("a").echo, secret, { startAt: cluster.time.now() + 9 })).result(),
+    secret,
+  ],
+  "a resolved promise": [
+    async (client) => {
+      const { run, id } = await promiseOf(client);
+      await client.resolve(id, large);
+      return run.result();
+    },
+    large,
+  ],
+  "a rejected promise": [
+    async (client) => {
+      const { run, id } = await promiseOf(client);
+      await client.reject(id, new Error(secret));
+      return run.result();
+    },
+    secret,
+  ],
+  channels: [
+    async (client) => {
+      await client.start(relay, null);
+      await client.putLimit("none", 0);
+      await client.select({ sent: send("first", secret), never: take("none") }, { wait: "1m" });
+      const second = await client.select({ second: recv("second") }, { wait: "1m" });
+      return [second.value, (await client.recv("third", { wait: "1m" })).value];
+    },
+    [secret, secret],
+  ],
+  "the reason of a cancellation": [
+    async (client) => {
+      const run = await client.start(sleeper, null);
+      await client.cancel(run.id, secret);
+      return (await failureOf(run.result())).message;
+    },
+    secret,
+  ],
+  "an error": [async (client) => (await failureOf((await client.start(failing, null)).result())).details, secret],
+  "a heartbeat and a stream": [
+    async (client) => {
+      const run = await client.start(resumed, secret);
+      return [await run.result(), (await listOf(client.subscribe(run.id, "progress")))[0]?.value];
+    },
+    [secret, secret],
+  ],
+  "a batch": [(client) => rows.add(client, "k", secret).then(() => resultOfEcho(client)), [[secret], {}]],
+  "a schedule": [
+    async (client) => {
+      await schedules(client).set("often", echo, secret, { every: "1m", headers });
+      return resultOfEcho(client);
+    },
+    [secret, headers],
+  ],
+  "a flow that fails": [
+    async (client) => {
+      const id = await flows(client).execute(flow("f", [step("only", { endpoint: "process://failing/1" })]), secret);
+      return (await failureOf(client.result(id))).message.includes(secret);
+    },
+    true,
+  ],
+};
+
+/** @returns the paths of the requests that have the secret, which fill up as the test goes on */
+function watchRequests(): string[] {
+  const leaks: string[] = [];
+  cluster.onRequest = ({ path, body = "" }) => {
+    if ((path + body).includes(secret)) leaks.push(path);
+  };
+  return leaks;
+}
+
+test.for(Object.entries(uses))("no request shows %s", async ([, [use, expected]]) => {
+  const leaks = watchRequests();
+  quietWorker({ workflows, activities: [beating], codec });
+  expect(await cluster.complete(use(cluster.newClient({ codec })))).toEqual(expected);
+  expect(leaks).toEqual([]);
+});
+
+describe("the timeline of a message to an object", () => {
+  const caller = workflow("caller", { version: 1 }, (p, value: string) => p.call(account.of("a").echo, value));
+  const codecs = { "no codec": [], "a codec": [encrypted(key)], "a codec for all values": [codec] };
+  const cases = Object.entries(codecs).flatMap(([name, codec]) =>
+    [secret, large].flatMap((value) => ["client", "workflow"].map((by) => ({ name, codec, value, by }))),
+  );
+
+  test.for(cases)("has $value.length characters from a $by, with $name", async ({ codec, value, by }) => {
+    quietWorker({ workflows: [caller, ...account.workflows], codec });
+    const client = cluster.newClient({ codec });
+    const run = await (by === "client" ? client.start(account.of("a").echo, value) : client.start(caller, value));
+    await cluster.complete(run.result());
+    const id = (await client.listRuns({ type: "account.message" })).Runs[0]?.ID ?? "";
+    const { Records } = await client.getTimeline(id, { values: "full" });
+    const start = Records.find(({ Op }) => Op === "1");
+    expect((await client.getValue(start?.Output)) === value).toBe(true);
+    expect((await client.getRun(id)).Input).toEqual({ key: "a", handler: "echo" });
+  });
+});
+
+describe("while the option is rolled out", () => {
+  const names = ["the signal of a workflow", "a message to an object", "channels", "a schedule"];
+
+  test.for(names)("a program that has only the key reads %s, and writes it as before", async (name) => {
+    const [use, expected] = uses[name] as (typeof uses)[string];
+    const leaks = watchRequests();
+    quietWorker({ workflows, codec: encrypted(key) });
+    const client = cluster.newClient({
+      codec: name.includes("signal") || name === "channels" ? codec : encrypted(key),
+    });
+    expect(await cluster.complete(use(client))).toEqual(expected);
+    expect(leaks).not.toEqual([]);
+  });
+
+  test("a client without the key gets an error that has the encoded value", async () => {
+    await cluster.client.makeChannel("jobs", 1);
+    await cluster.newClient({ codec }).send("jobs", secret);
+    const details = { Codec: "aes-gcm:1", Value: { $slct: "encoded" } };
+    await expect(cluster.client.recv("jobs")).rejects.toMatchObject({ code: "bad_answer", details });
+  });
+});
+
+describe("a definition with requireCodec", () => {
+  const options = { version: 1, requireCodec: true };
+  const strict = workflow("strict", { ...options, signals: { go: typed<string>() }, requests }, (p, _: string) =>
+    p.inbox("go"),
+  );
+  const vault = object("vault", options, { initial: () => null, handlers: { put: (_, one: string) => one } });
+  const task = activity<string, string>("jobs", "strict", { requireCodec: true });
+  const refused: Record<string, (client: Client) => Promise<unknown>> = {
+    "a start": (client) => client.start(strict, secret),
+    "a large start": (client) => client.start("strict", large),
+    "a signal": (client) => client.tell("strict/1", "go", secret),
+    "a start with a signal": (client) => client.startAndTell(strict, secret, "go", secret, { id: "2" }),
+    "a message": (client) => client.start(vault.of("a").put, secret),
+    "a task": (client) => client.start(task, secret),
+    "a promise": (client) => client.resolve(`strict/1/p/1/${"0".repeat(32)}`, secret),
+  };
+
+  test.for(Object.entries(refused))("refuses %s without a codec", async ([, call]) => {
+    quietWorker({ workflows: [strict, ...vault.workflows], activities: [implement(task, (one) => one)], codec });
+    const client = cluster.newClient({ codec });
+    const run = await client.start(strict, secret, { id: "1" });
+    await cluster.untilQuiescent();
+    const uploads: string[] = [];
+    cluster.onRequest = ({ method, path }) =>
+      void (method === "PUT" && path.startsWith("/value") && uploads.push(path));
+    const error = { code: "bad_request", details: { reason: "codec_required" } };
+    await expect(call(cluster.client)).rejects.toMatchObject(error);
+    expect([(await client.listRuns()).Runs.map(({ ID }) => ID), uploads]).toEqual([["strict/1"], []]);
+    await run.tell("go", "encoded");
+    expect(await cluster.complete(run.result())).toBe("encoded");
+  });
+});
