@@ -34,6 +34,8 @@ export function openLog(level: string, base: object, format: "json" | "text" = "
   const lines = pino.destination({ dest: 2, sync: true, maxLength: logBytesMax });
   // The node must continue if the log cannot be written, for example because the disk is full.
   lines.on("error", () => undefined);
+  // Each line is written at once. The flush after a fatal one would block the exit until the disk has room.
+  lines.flushSync = () => undefined;
   return pino(options, new JoinedChanges(lines));
 }
 

@@ -142,6 +142,8 @@ export class Transport {
   readonly #tooOld = new Set<string>();
   /** Of a client that follows an embedded node. */
   #embedded: Address | "away" | undefined;
+  /** The attempts of such a client that have no response yet. */
+  readonly #underWay = new Set<Cutoff>();
   #index = 0;
   #clusterVersion: number | undefined;
   #restore: string | undefined;
@@ -200,6 +202,8 @@ export class Transport {
   /** Replaces the only endpoint and the token. Calls that are under way follow with their next attempt. */
   moveTo(address: Address | undefined): void {
     this.#embedded = address ?? "away";
+    // An attempt that is still connecting could reach another process.
+    for (const cutoff of address === undefined ? this.#underWay : []) cutoff.cut();
     if (address === undefined) return;
     this.#endpoints.moveTo(address.endpoint);
     this.#addBatcher(address.endpoint);
@@ -266,6 +270,7 @@ export class Transport {
     if (this.#embedded === "away") return notRunning(endpoint);
     const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), leftMs);
     const cutoff = new Cutoff();
+    if (this.#embedded !== undefined) this.#underWay.add(cutoff);
     const abort = () => cutoff.cut(call.signal?.reason);
     let cut: Cut | undefined;
     const cutFor = (why: Cut) => () => {
@@ -310,6 +315,7 @@ export class Transport {
       return new Retryable(noAnswer(endpoint, error, cut), cut);
     } finally {
       cancel?.();
+      this.#underWay.delete(cutoff);
       // An answer that is still being read ends with its caller's signal.
       if (!kept) offAbort(call.signal, abort);
       if (kept && call.endless && unwatch) onAbort(call.signal, unwatch);

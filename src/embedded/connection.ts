@@ -53,7 +53,7 @@ export function openConnection({ dir, claim, replaces, main, waitMs }: Request):
   let onStopping = () => {};
   const left = new Promise<void>((resolve) => {
     onStopping = resolve;
-    socket.once("close", resolve);
+    for (const event of ["end", "error", "close"]) socket.once(event, () => resolve());
   });
   const close = async () => {
     send(socket.ref().setTimeout(closeMsMax), { kind: "close" });

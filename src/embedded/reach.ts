@@ -63,7 +63,8 @@ async function isStaleAndIdle(dir: string, claim: (node: Endpoint) => string | u
   const visit = await openConnection({ dir, replaces: false, waitMs: startMsMax });
   if (typeof visit === "string") return false;
   await visit.close();
-  return !visit.isKept;
+  // A node of 0.4.0 does not tell whether it is kept. If it was idle, the end of the visit has stopped it.
+  return node.salt !== undefined && !visit.isKept;
 }
 
 /** The log of the node could not be opened. */

@@ -99,6 +99,13 @@ describe("in TypeScript", () => {
     expect((await web.start(external(converting), 5)).created).toBe(true);
   });
 
+  test("a codec for all values hides the input and the headers", async () => {
+    const codec = { ...encrypted(new Uint8Array(32)), covers: "all" as const };
+    const { id } = await clientOf("web", { codec }).start(order, "secret", { headers: { user: "secret" } });
+    expect(JSON.stringify(await clientOf("ops").getState(id))).not.toContain("secret");
+    expect((await clientOf("ops", { codec }).getRun(id)).Input).toBe("secret");
+  });
+
   test("the gateway accepts a call, and leaves the schema to the worker", async () => {
     const gateway = ingress({ services: [{ name: "shop", handlers: { order: converting } }], client: clientOf("web") });
     const post = async (body: string) => {
