@@ -99,7 +99,7 @@ test("a damaged object is named, and nothing is restored", async () => {
 
 test.for([
   [["backup", "verify", url], 65, "is encrypted: give its key file with --backup-key-file"],
-  [["backup", "verify", url, "--backup-key-file", "/nonexistent"], 64, "--backup-key-file: ENOENT"],
+  [["backup", "verify", url, "--backup-key-file", join(root, "none")], 64, "--backup-key-file: ENOENT"],
   [["backup", "verify", `${url}-typo`], 65, "has no backup with a complete snapshot"],
   [["backup", "verify", folder], 64, `If it is a continuous backup, write ${url}`],
   [["backup", "s3://bucket/prefix"], 64, "start the nodes with --backup-to URL"],

@@ -20,6 +20,7 @@ interface Verified {
   readonly Index: number;
   /** Of the log, behind the snapshot. */
   readonly Entries: number;
+  readonly MissingValues: readonly { readonly NeededBy: readonly string[] }[];
 }
 
 const released = join(projectDir, "test/released");
@@ -108,12 +109,18 @@ describe.runIf(needs("tar")).for(versions)("release %s", (version) => {
     expect((await verify(paths)).Index).toBeGreaterThanOrEqual(lastIndex);
   });
 
-  test("its encrypted continuous backup passes the check, and restores the runs that are only in its log", async () => {
+  test("its encrypted continuous backup names the values that it lacks, and restores the runs that are only in its log", async () => {
     const paths = await unpack(version);
     const { dir, store, keyFile } = paths;
     rmSync(dir, { recursive: true });
     // The check applies these entries, and compares the records with the hashes that the release has computed.
-    expect((await verify(paths)).Entries).toBeGreaterThan(20);
+    const failed = await verify(paths).catch((error: unknown) => error);
+    const { code, stdout } = failed as { code: number; stdout: string };
+    const { Entries, MissingValues } = JSON.parse(stdout) as Verified;
+    expect(Entries).toBeGreaterThan(20);
+    // The first run had its values in the folder, and that release did not back them up.
+    const holders = new Set(MissingValues.map(({ NeededBy }) => NeededBy.at(-1)));
+    expect([code, ...holders]).toEqual([65, "report/first"]);
 
     await slct(["restore", "--from", store, "--backup-key-file", keyFile, "--embedded", dir]);
     const { client } = await embedded({ dir, valuesTo: store, ...keepTimes });
