@@ -56,6 +56,11 @@ export function checkWithin(
   );
 }
 
+/** For a token that may read nothing. A session that only checks runs needs no right to write. */
+export function sessionRefusal(name: string): SlctError {
+  return new SlctError("forbidden", `The token ${name} may not open a session: it has no right read or write.`);
+}
+
 /** The token as one that may write the runs that it may start. Only handlers/start-only.ts may act with it. */
 export function asStarter(token: Token): Token {
   let starter = starters.get(token);

@@ -123,7 +123,7 @@ export function parseRights(words: readonly string[], onSlip: OnSlip = () => und
     else if (word === "start" && list === undefined) list = start;
     else if (word === "metrics" || word === "admin") flags[word] = true;
     else if (list === undefined)
-      throw new Error(`"${word}" is no right: start, read, write, metrics, admin, rate=, waits=, states=`);
+      throw new Error(`"${word}" is no right: read, write, metrics, admin, rate=, waits=, states=, start`);
     else {
       const slip = slipIn(word);
       if (slip !== undefined) onSlip(`"${word}" ${slip}${adviceFor(word)}`);

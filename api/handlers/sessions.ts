@@ -3,7 +3,7 @@
  */
 import { linesType } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
-import { visibleTo } from "../access/rights.js";
+import { sessionRefusal, visibleTo } from "../access/rights.js";
 import { streamHeaders } from "../event-stream.js";
 import type { Exchange, Reply } from "../exchange.js";
 import type { End } from "../sessions/host.js";
@@ -16,9 +16,7 @@ const unreadyMsMax = 3000;
 export async function openSession(exchange: Exchange): Promise<undefined> {
   const { api, caller, res } = exchange;
   const { sessions, node } = api;
-  // All tokens share the sessions of a node. One that checks runs needs only the right to read.
-  if (caller && visibleTo(caller).length === 0)
-    throw new SlctError("forbidden", `The token ${caller.name} may not open a session: it has no right read or write.`);
+  if (caller && visibleTo(caller).length === 0) throw sessionRefusal(caller.name);
   if (sessions === undefined) {
     const help = "A node runs one unless it has --host-sessions 0. The cluster of slct/testing has none.";
     throw new SlctError("not_found", `This node runs no host for sessions. ${help}`);

@@ -15,6 +15,7 @@ import type { Values } from "../options.js";
 import { openLog } from "../process.js";
 import { closeServer } from "../shutdown.js";
 import { idleSignals, onSignal } from "../signals.js";
+import { checkOpener } from "./admission.js";
 import { createHostServer } from "./server.js";
 import { HostThread } from "./thread.js";
 
@@ -49,7 +50,15 @@ export async function runHost(config: HostConfig): Promise<void> {
     res.type(registry.contentType).send(await registry.metrics());
   });
   const { certificate } = credentials;
-  const server = createHostServer({ sessions, limits, logger, allowHosts: config.allowHost, certificate, routes });
+  const server = createHostServer({
+    sessions,
+    limits,
+    logger,
+    allowHosts: config.allowHost,
+    certificate,
+    routes,
+    checkOpener: (req) => checkOpener(endpoints, req),
+  });
   credentials.on("certificate", ({ cert, key }) => (server as unknown as TlsServer).setSecureContext({ cert, key }));
   const host = config.host.replace(/^\[(.*)\]$/, "$1");
   await once(server.listen(config.port, host), "listening");

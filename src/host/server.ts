@@ -3,7 +3,7 @@
  *
  * It checks no tokens. The host sends the token of each worker to the cluster, which does.
  */
-import type { Server } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import express, { type NextFunction, type Request, type Response, type Router } from "express";
 import type { Logger } from "pino";
 import { unbufferedHeaders } from "../../api/event-stream.js";
@@ -24,6 +24,8 @@ export interface HostServerOptions {
   readonly allowHosts?: readonly string[];
   /** Default: plain HTTP. */
   readonly certificate?: Certificate | undefined;
+  /** Throws if this request may not open a session. */
+  readonly checkOpener?: (req: IncomingMessage) => Promise<void>;
   /** Gets all other requests, after the page guard. An error that it throws becomes a problem document. */
   readonly routes?: Router;
 }
@@ -41,7 +43,10 @@ export function createHostServer(options: HostServerOptions): Server {
     next();
   });
   app.get("/healthz", (_req, res) => void res.set("Cache-Control", "no-store").json({ Alive: true }));
-  app.post("/session", (req, res) => sessions.serve({ req, res, headers: unbufferedHeaders(linesType) }));
+  app.post("/session", async (req, res) => {
+    await options.checkOpener?.(req);
+    await sessions.serve({ req, res, headers: unbufferedHeaders(linesType) });
+  });
   app.post("/session/:id", async (req, res) => {
     await sessions.post(req.params.id, req);
     res.status(204).end();

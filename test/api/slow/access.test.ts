@@ -107,7 +107,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /batch/lines": ["/batch/lines", everybody, { Requests: [{ Method: "GET", Path: "/state/x" }] }],
   "POST /batch": ["/batch", everybody, { Requests: [] }],
   // The host uses the names, with the token of the worker: test/e2e/alone/host/tokens.test.ts.
-  "POST /session": ["/session", everybody, { Workflows: [] }],
+  "POST /session": ["/session", readers, { Workflows: [] }],
   "POST /session/:id": ["/session/local.1", everybody, []],
   "GET /leases": ["/leases?prefix=NAME", writers],
   "POST /pulse": ["/pulse", writers],
@@ -255,6 +255,7 @@ describe("fields", () => {
       "LockBody.For",
       "HolderBody.Lock",
       "PauseBody.Reason",
+      "CloseBody.KeepFor",
     ],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],

@@ -16,7 +16,10 @@ const machine = new Machine();
 const fileOf = (name: string) => join(machine.dir, name);
 const tls = ["--tls-cert", fileOf("cert.pem"), "--tls-key", fileOf("key.pem")];
 /** By the name of the token, which is its text too. */
-const rights = new Map([["admin", "admin"]]);
+const rights = new Map([
+  ["admin", "admin"],
+  ["graphs", "metrics"],
+]);
 for (const at of ["node", "host"])
   for (const name of [`${at}-own`, `${at}-gone`, `${at}-less`]) rights.set(name, `write ${name}/`);
 /** `stranger` does not know the authority of the certificates. */
@@ -55,6 +58,7 @@ describe.runIf(hasOpenssl).concurrent.for(["node", "host"] as const)("a session 
     const open = (more: object) => RawWorker.open({ ...place, token, workflows: [token], ...more });
     for (const token of [undefined, "unknown"]) await expect(open({ token })).rejects.toMatchObject({ status: 401 });
     await expect(open({ workflows: ["secret"] })).rejects.toMatchObject({ status: 403 });
+    await expect(open({ token: "graphs", workflows: [] })).rejects.toMatchObject({ status: 403 });
 
     const worker = await open({});
     await expectDoubled(places.node, token);
