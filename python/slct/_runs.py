@@ -111,9 +111,9 @@ def start(
 
 
 def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:
-    """A node cannot compare encoded inputs. Returns None if the run has not kept its input, or cannot be read."""
+    """A node cannot compare encoded inputs. Returns None if the node shows none, as for a run of TypeScript."""
     try:
-        run = yield from _decoded(namespace, (yield Request("GET", namespace.path("run", id))).body)
+        run = (yield Request("GET", namespace.path("run", id))).body
     except SlctError as error:
         if error.code not in ("not_found", "forbidden"):
             raise

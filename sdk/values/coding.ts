@@ -92,9 +92,10 @@ async function decoded({ codecs }: Coding, stored: Json | undefined): Promise<Js
 
 /** The results of selects, with what they have received. @throws as {@link read} */
 export async function readResults(coding: Coding, given: readonly ResultOut[]): Promise<readonly ResultOut[]> {
-  const results = coding.readBytesMax === undefined ? given : given.map(resultForHost);
+  const isHost = coding.readBytesMax !== undefined;
+  const results = isHost ? given.map(resultForHost) : given;
   const hasReference = ({ Data }: ResultOut) =>
-    valuesIn(Data, replacedInMessage).some(({ value }) => standsForValue(value) || isEncodedValue(value));
+    valuesIn(Data, replacedInMessage).some(({ value }) => standsForValue(value) || (!isHost && isEncodedValue(value)));
   if (coding.codecs.length === 0 && !results.some(hasReference)) return results;
   const readResult = async (result: ResultOut) => {
     const Data = await readMessage(coding, result.Data);

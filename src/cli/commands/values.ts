@@ -7,8 +7,11 @@
 import type { Command } from "@commander-js/extra-typings";
 import type { CaseBody } from "../../../protocol/requests.js";
 import { isSlctError, SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
+import { decodeResult } from "../../../sdk/client/channel-values.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { inLegs, randomHex } from "../../../sdk/client/request.js";
+import { codecForAll } from "../../../sdk/values/codec.js";
+import { encodeSent } from "../../../sdk/values/encoded-values.js";
 import { key, time } from "../arguments.js";
 import { readCase } from "../cases.js";
 import { noteOf, Unfinished, UsageError } from "../errors.js";
@@ -39,7 +42,9 @@ export function addValues(program: Command): void {
       act(async (shell, cases, options) => {
         if (cases.length > casesMax) throw new UsageError(`a select has at most ${casesMax} cases here`);
         const read = cases.map((one) => readCase(one, options.text));
-        const body = (elapsedMs: number) => ({ Cases: read.map((one) => one(elapsedMs)) });
+        const sent = await Promise.all(read.map((one) => encoded(shell, one(0).Chan, one(0).Data)));
+        const withValue = (one: CaseBody, Data: unknown) => (Data === undefined ? one : { ...one, Data });
+        const body = (elapsedMs: number) => ({ Cases: read.map((one, at) => withValue(one(elapsedMs), sent[at])) });
         return withId(options, async (id, onEffect) => {
           const result = await run(shell, options, { id, onEffect, path: "/select", body });
           await shell.out.json(result);
@@ -86,7 +91,7 @@ export function addValues(program: Command): void {
       act(async (shell, chan, value, options) => {
         const { text, keepFor } = options;
         const body = {
-          ...(value !== undefined && { Value: valueOf(value, text) }),
+          ...(value !== undefined && { Value: await encoded(shell, chan, valueOf(value, text)) }),
           ...(keepFor && { KeepFor: keepFor }),
         };
         const path = `${channelPath(chan)}/close`;
@@ -100,6 +105,12 @@ function withId<T>({ requestId = randomHex(8) }: Options, run: (id: string, onEf
   return repeatable(`--request-id ${requestId}`, (onEffect) => run(requestId, onEffect));
 }
 
+/** The value as the codec of `--codec` sends it. A codec gets JSON as the SDK parses it. */
+async function encoded<T>({ codecs }: Shell, chan: unknown, value: T): Promise<T> {
+  if (value === undefined || codecForAll(codecs) === undefined) return value;
+  return encodeSent(codecs, chan, JSON.parse(writeJson(value)) as T);
+}
+
 interface One {
   readonly id: string;
   readonly onEffect: OnEffect;
@@ -108,7 +119,7 @@ interface One {
 }
 
 /** Waits for one result. @throws SlctError `not_ready` when the time of `--wait` is over */
-async function run({ requester, call, patient }: Shell, { wait }: Options, one: One) {
+async function run({ requester, call, patient, codecs }: Shell, { wait }: Options, one: One) {
   const { id: requestId, onEffect, path, body } = one;
   const options = { requestId, onUnknown: onEffect, ...(await patient()) };
   const waited = await inLegs(requester, wait ?? Infinity, async (leg) => {
@@ -123,7 +134,7 @@ async function run({ requester, call, patient }: Shell, { wait }: Options, one: 
   if (waited === undefined) throw new SlctError("not_ready", `nothing happened within ${wait}`, { status: 409 });
   // A closed channel has neither taken nor given a value.
   if (waited.Ok !== false) onEffect();
-  return waited;
+  return codecs.length === 0 ? waited : decodeResult(codecs, waited);
 }
 
 type Channel = Options & Pick<One, "id" | "onEffect"> & { readonly chan: string };
@@ -136,7 +147,7 @@ async function send(
   for await (const text of lines) {
     line += 1;
     if (text.trim() === "" && !options.text) continue;
-    const Data = lineValue(text, { ...options, line, id });
+    const Data = await encoded(shell, chan, lineValue(text, { ...options, line, id }));
     const one = { id: `${id}/${line}`, onEffect, path: `${channelPath(chan)}/send`, body: () => ({ Data }) };
     const { Ok } = await run(shell, options, one);
     if (!Ok) throw new SlctError("closed", `channel ${chan} is closed`, { status: 409 });

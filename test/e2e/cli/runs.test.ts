@@ -169,3 +169,13 @@ test.concurrent("--codec reads and writes encoded runs", async () => {
   expect(await outputOf("run show secret/1")).toContain("The codec aes-gcm:1 hides its steps and values.");
   expect((await slct("run result secret/1")).err).toContain("--codec FILE");
 });
+
+test.concurrent("a codec for all values covers the values of channels", async () => {
+  const file = join(dir(), "all.mjs");
+  const sdk = new URL("../sdk/client.js", pathToFileURL(program));
+  const codec = `encrypted(new Uint8Array(16), { covers: "all" })`;
+  writeFileSync(file, `import { encrypted } from "${sdk.href}"; export default ${codec};`);
+  await outputOf(`--codec ${file} close pins 4321`);
+  expect((await slct("recv pins")).err).toContain(`"$slct":"encoded"`);
+  expect((await slct(`--codec ${file} recv pins`)).err).toContain("is closed: 4321");
+});
