@@ -178,6 +178,7 @@ describe("settle", () => {
     expect((await client.previewRetry(id, { force })).Again).toMatchObject([{ Name: "charge" }, upload]);
     expect((await client.settle(id, "charge", { value: 7 }, { force, dryRun: true })).Again).toMatchObject([upload]);
     await client.settle(id, "charge", { value: 7 }, { force });
+    await pass(100);
     expect(await result()).toEqual([null, 7]);
   });
 
