@@ -1,9 +1,15 @@
 /**
  * Calls the command `slct` in this process: arguments and input go in, output and the exit code come out.
  */
+import { randomUUID } from "node:crypto";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
 import type { Invocation } from "../../src/cli/invocation.js";
 import { runCommand } from "../../src/cli/program.js";
+
+/** It exists only after a command has written there. */
+export const emptyHome = join(tmpdir(), `slct-home-${randomUUID()}`);
 
 export interface Ran {
   readonly code: number | null;
@@ -23,7 +29,7 @@ export async function invoke(args: readonly string[], { input = "", env, ...opti
     stdout: stdout.stream,
     stderr: stderr.stream,
     // The command must not read the contexts of the user who runs the tests.
-    env: { XDG_CONFIG_HOME: "/nonexistent", ...env },
+    env: { XDG_CONFIG_HOME: emptyHome, ...env },
     stop: new AbortController(),
     ...options,
   });

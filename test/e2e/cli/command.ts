@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { invoke, type Ran } from "../../cli/invoke.js";
+import { emptyHome, invoke, type Ran } from "../../cli/invoke.js";
 
 export type { Ran };
 
@@ -43,7 +43,7 @@ export function spawnSlct(
   input?: string | Uint8Array,
   variables: Readonly<Record<string, string>> = {},
 ): Started {
-  const env = { PATH: process.env["PATH"], HOME: "/nonexistent", SLCT_ENDPOINTS: endpoints, ...variables };
+  const env = { PATH: process.env["PATH"], HOME: emptyHome, SLCT_ENDPOINTS: endpoints, ...variables };
   const child = spawn(process.execPath, [program, ...args], { env });
   child.stdin.on("error", () => undefined).end(input);
   const printed = { out: "", err: "" };
