@@ -58,6 +58,9 @@ export function objectOf(message: string, key: string): string {
   return `${message.slice(0, message.indexOf(".message/"))}/${key}`;
 }
 
+/** The name of the step in which an agent asks for an approval. The name of the tool follows. */
+export const questionStep = "ask to run ";
+
 /** Each schedule is an object with this name. */
 export const scheduleName = "slct.schedule";
 

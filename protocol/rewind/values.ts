@@ -7,8 +7,8 @@
 import type { ResultOut } from "../answers.js";
 import { replyKeyIn } from "../ask.js";
 import { closedChannelOf, readAs } from "../format.js";
-import { isPrivateTo, isPromiseOf } from "../names.js";
-import { caseOps, parseLabel } from "../operation.js";
+import { isPrivateTo, isPromiseOf, questionStep } from "../names.js";
+import { caseOps, parseLabel, stepNameIn } from "../operation.js";
 import { childKey } from "../random.js";
 import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../run.js";
 
@@ -49,7 +49,7 @@ export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, 
 export interface Values {
   /** They return to the run, in this order. */
   readonly returned: readonly ResultOut[];
-  /** The code sends them again, or they are requests that the run has not accepted. */
+  /** The code sends them again, or they are decisions for an agent, or requests that the run has not accepted. */
   readonly dropped: readonly ResultOut[];
   /** How many values finished iterations have received without keeping them. */
   readonly lost: number;
@@ -69,7 +69,10 @@ export function valuesIn(
     all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),
   );
   const accepted = new Set(all.flatMap(({ op, answer }) => (answer && !answer.error ? op : [])));
+  const questions = new Set(all.filter(isQuestion).map(({ op }) => op));
   const returns = ({ Select, Chan, Data }: ResultOut): boolean => {
+    // A decision counts once. An agent that asks again needs a new one.
+    if (questions.has(firstOpOfBranch(Select))) return false;
     if (fed.has(Chan) || children.has(letterOf(Data).from ?? "")) return false;
     // Only the run and those that it has started know a private channel.
     if (isPrivateTo(id, String(Chan))) return children.size === 0;
@@ -82,6 +85,16 @@ export function valuesIn(
     dropped: received.filter((one) => !returns(one) && !isPrivateTo(id, String(one.Chan))),
     lost: finished.reduce((sum, { lostValues = 0 }) => sum + lostValues, 0),
   };
+}
+
+/** Whether an agent has asked for an approval in this step. */
+export function isQuestion({ is }: JournalEntry): boolean {
+  return stepNameIn(is)?.startsWith(questionStep) ?? false;
+}
+
+/** Each tool call of an agent has a branch of its own, which begins with its question and then waits only for the decision. */
+function firstOpOfBranch(op: string): string {
+  return op.replace(/\d+$/, "1");
 }
 
 /** The operation that answers the request which the select `op` has taken. */

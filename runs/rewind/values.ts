@@ -9,7 +9,14 @@ import { caseOps, parseLabel } from "../../protocol/operation.js";
 import { droppedLoops, unnotedSignals } from "../../protocol/rewind/dropped-work.js";
 import type { Rewind } from "../../protocol/rewind/rewind.js";
 import { deletedSignalsRisk, type Risk } from "../../protocol/rewind/risks.js";
-import { exchangeIn, inOrder, receivedByLoops, valuesIn, withFailedIterations } from "../../protocol/rewind/values.js";
+import {
+  exchangeIn,
+  isQuestion,
+  inOrder,
+  receivedByLoops,
+  valuesIn,
+  withFailedIterations,
+} from "../../protocol/rewind/values.js";
 import type { JournalEntry, PastEntry } from "../../protocol/run.js";
 import { unreadOp, type DroppedOut } from "../../protocol/runs.js";
 import { originals } from "../outline.js";
@@ -163,7 +170,8 @@ async function droppedExchanges(service: Service, plan: Rewind): Promise<Journal
   let length = 0;
   for await (const entry of originals(service, seen.state, [...removed, ...undoing])) {
     const exchange = exchangeIn(entry);
-    if (exchange === undefined && !(entry.answer ?? entry.child ?? readAs(entry, "loop"))) continue;
+    if (exchange === undefined && !isQuestion(entry) && !(entry.answer ?? entry.child ?? readAs(entry, "loop")))
+      continue;
     const isReturned = exchange?.Op === caseOps.recv && !request.dropsSignals;
     length += isReturned ? JSON.stringify(exchange).length : 0;
     if (length > returnedLengthMax) {

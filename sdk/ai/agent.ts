@@ -4,18 +4,23 @@
  * This is process code. Runs that are under way replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolSet } from "ai";
-import type { ProcessContext } from "../process/context.js";
+import { excludeOlderWorkers } from "../interpreter/for-code.js";
+import type { ProcessContext, StepContext } from "../process/context.js";
 import { isOutcome } from "../process/thrown.js";
-import { CallIds } from "./call-ids.js";
+import type { OwnContext } from "../process/instance.js";
+import { limitMs } from "../values/duration.js";
+import { CallIds, withOwnIds } from "./call-ids.js";
 import { callModel } from "./model.js";
 import { agentSteps } from "./names.js";
 import { modelNotes } from "./notes.js";
 import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
+import { Slots } from "./slots.js";
 import { answerCall } from "./tools.js";
-import type { Answer, Options, Outcome, PastRound, ResponseMessage, Round } from "./types.js";
+import type { Answer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
 
 const defaultStepsMax = 20;
+const defaultApprovalTimeout = "1 day";
 /** Further calls of one answer begin when these have ended. */
 const parallelCallsMax = 64;
 
@@ -44,7 +49,7 @@ async function reply(p: ProcessContext, options: Options): Promise<AgentResult<u
   const { messageId = p.uuid() } = options;
   await announce(p, options, [{ type: "start", messageId }, { type: "start-step" }]);
   try {
-    const result = await converse(p, options);
+    const result = await withOwnIds(p, (ownIds) => converse(p, options, ownIds));
     await announce(p, options, [{ type: "finish-step" }, { type: "finish", finishReason: result.finishReason }]);
     return result;
   } catch (thrown) {
@@ -57,22 +62,23 @@ async function reply(p: ProcessContext, options: Options): Promise<AgentResult<u
   }
 }
 
-async function converse(p: ProcessContext, options: Options): Promise<AgentResult<unknown>> {
-  const { prompt, stepsMax = defaultStepsMax } = options;
+async function converse(p: ProcessContext, options: Options, ownIds: Set<string>): Promise<AgentResult<unknown>> {
+  const { prompt } = options;
   const chat = [...(options.messages ?? []), ...(prompt === undefined ? [] : [userMessage(prompt)])];
   let round: Round = { options, chat, past: [], live: new Map() };
   let usage: AgentUsage = { inputTokens: 0, outputTokens: 0, totalTokens: 0 };
   for (;;) {
-    const answer = await askModel(p, round);
-    const { content, calls, finishReason } = answer;
-    const outcomes = await answerCalls(p, answer, round);
+    const answer = await askModel(p, round, ownIds);
+    const { content, calls, finishReason, plan = planOf(round) } = answer;
+    for (const { shownId } of calls) ownIds.add(shownId);
+    const outcomes = await answerCalls(p, { round, answer, plan });
     const past = [...round.past, pastOf(answer, outcomes)];
     round = { ...round, past };
     usage = sumOf(usage, answer.usage);
     const openToolCalls = calls.flatMap(({ toolCallId, toolName, input }, at) =>
       outcomes[at] ? [] : [{ toolCallId, toolName, input }],
     );
-    if ((calls.length === 0 && !answer.isDeferred) || openToolCalls.length > 0 || past.length >= stepsMax) {
+    if ((calls.length === 0 && !answer.isDeferred) || openToolCalls.length > 0 || plan.isLast) {
       const text = content.map((part) => (part.type === "text" ? part.text : "")).join("");
       return {
         text,
@@ -100,11 +106,28 @@ function userMessage(content: string): ModelMessage {
   return { role: "user", content };
 }
 
-async function askModel(p: ProcessContext, round: Round): Promise<Answer> {
-  const suffix = p.uuid().slice(0, 8);
+function planOf({ options, past }: Round): Plan {
+  const {
+    toolCallConcurrency = Infinity,
+    approvalTimeout = defaultApprovalTimeout,
+    stepsMax = defaultStepsMax,
+  } = options;
+  const timeoutMs = limitMs(approvalTimeout);
+  return {
+    width: Math.min(toolCallConcurrency, parallelCallsMax),
+    ...(timeoutMs < Infinity && { timeoutMs }),
+    isLast: past.length + 1 >= stepsMax,
+  };
+}
+
+async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): Promise<Answer> {
+  const call = async (step: StepContext): Promise<Answer> => {
+    const answer = await callModel(round, new CallIds(p, ownIds), step);
+    return answer.calls.length > 0 || answer.isDeferred ? { ...answer, plan: planOf(round) } : answer;
+  };
   const options = { ...round.options.modelStep, notes: modelNotes };
   try {
-    return await p.step(agentSteps.model, (step) => callModel(round, new CallIds(p, suffix), step), options);
+    return await p.step(agentSteps.model, call, options);
   } catch (thrown) {
     // A retry of the run counts attempts from 1, so its first one would not take back the words of the last.
     if (!p.signal.aborted && isOutcome(thrown))
@@ -114,13 +137,18 @@ async function askModel(p: ProcessContext, round: Round): Promise<Answer> {
 }
 
 /** Waits for all calls also after an error, so that nothing is published after the end of the message. */
-async function answerCalls(p: ProcessContext, answer: Answer, round: Round) {
+async function answerCalls(p: ProcessContext, { round, answer, plan }: { round: Round; answer: Answer; plan: Plan }) {
   const { calls } = answer;
-  const width = Math.min(round.options.toolCallConcurrency ?? Infinity, parallelCallsMax);
+  const hasQuestion = calls.some(({ approval }) => approval !== undefined && approval.approved === undefined);
+  // No call waits behind a question, because a page sends its decisions only when all other calls have ended.
+  const beginsAll = hasQuestion && calls.length > plan.width && answer.plan !== undefined;
+  if (beginsAll) excludeOlderWorkers((p as OwnContext).instance.run);
+  const width = beginsAll ? calls.length : plan.width;
+  const slots = new Slots(plan.width);
   const outcomes: (Outcome | undefined)[] = [];
   while (outcomes.length < calls.length) {
     const some = calls.slice(outcomes.length, outcomes.length + width);
-    const threads = some.map((call) => p.go((own) => answerCall(own, { round, answer, call })));
+    const threads = some.map((call) => p.go((own) => answerCall(own, { round, answer, call }, { plan, slots })));
     for (const end of await Promise.allSettled(threads)) {
       if (end.status === "rejected") throw end.reason;
       outcomes.push(end.value);

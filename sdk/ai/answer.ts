@@ -11,12 +11,6 @@ import { Chunks, withoutVoid, type Turn } from "./chunks.js";
 import { approvalInbox } from "./names.js";
 import type { Asking } from "./progress.js";
 
-export interface Piece {
-  readonly chunk: UIMessageChunk;
-  /** The approval requests that the answer waits for after this chunk, if it waits for nothing else. */
-  readonly blockers: readonly Asking[];
-}
-
 type Value = Published<UIMessageChunk>;
 
 export const stopReason = "stopped by the user";
@@ -25,7 +19,7 @@ const failed = "The answer has failed.";
 const paused = "The answer is held up by a fault on the server.";
 
 /** Follows an answer until its run ends, is paused, or waits only for approvals: `useChat` sends none while it reads. */
-export async function* follow(client: Client, turn: Turn, given: AbortSignal): AsyncGenerator<Piece> {
+export async function* follow(client: Client, turn: Turn, given: AbortSignal): AsyncGenerator<UIMessageChunk> {
   const left = new AbortController();
   const signal = AbortSignal.any([given, left.signal]);
   const chunks = new Chunks(turn);
@@ -33,7 +27,7 @@ export async function* follow(client: Client, turn: Turn, given: AbortSignal): A
   const halted = client.getRun(turn.runId, { until: "ended", wait: Infinity, values: "none", signal });
   halted.catch(() => undefined);
   try {
-    yield { chunk: chunks.first, blockers: [] };
+    yield chunks.first;
     for (let count = 0; ;) {
       const arrived = new AbortController();
       const { blockers } = chunks;
@@ -44,17 +38,17 @@ export async function* follow(client: Client, turn: Turn, given: AbortSignal): A
       ]);
       if (blockers.length > 0) arrived.abort();
       if (next === "blocked") return;
-      if (next === "paused") return void (yield { chunk: { type: "error", errorText: paused }, blockers: [] });
+      if (next === "paused") return void (yield { type: "error", errorText: paused });
       if (next.done) break;
       count = next.value.offset + 1;
       const chunk = chunks.next(next.value.value);
-      if (chunk) yield { chunk, blockers: chunks.blockers };
+      if (chunk) yield chunk;
     }
     const run = await halted;
     // A limit cancels the run that it drops or replaces.
     const isDropped = run.Status === "cancelled" && countOf(run) === 0 && run.Error?.Message !== stopReason;
     const hasFailed = run.Status === "failed" || run.Status === "terminated" || isDropped;
-    for (const chunk of chunks.last(hasFailed ? failed : undefined)) yield { chunk, blockers: [] };
+    yield* chunks.last(hasFailed ? failed : undefined);
   } finally {
     left.abort();
   }
@@ -78,7 +72,7 @@ async function* valuesOf(client: Client, turn: Turn, signal: AbortSignal): Async
 export const inboxOf = ({ toolCallId }: Asking) => approvalInbox + toolCallId;
 
 /** False as soon as a decision is stored, also if no worker has seen it yet. */
-export function waitsFor(run: RunOut, { runId }: Turn, asking: Asking): boolean {
+function waitsFor(run: RunOut, { runId }: Turn, asking: Asking): boolean {
   const chan = inboxChannel(runId, inboxOf(asking));
   // The names in a record have their namespace.
   return run.Now.some(

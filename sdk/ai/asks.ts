@@ -82,9 +82,10 @@ function partOf({ type, text, url, mediaType, filename }: Fields): UIMessage["pa
   throw new Refusal(400, "A part of a message must be a text, or a file with a data: URL.");
 }
 
-function decisionOf({ id, approved, reason }: Fields): Decision {
-  if (typeof id === "string" && typeof approved === "boolean" && (reason === undefined || typeof reason === "string"))
-    return { id, approved, reason };
+function decisionOf({ id, approved, reason, call }: Fields): Decision {
+  const isOptionalText = (value: unknown) => value === undefined || typeof value === "string";
+  if (typeof id === "string" && typeof approved === "boolean" && isOptionalText(reason) && isOptionalText(call))
+    return { id, approved, reason, call };
   throw new Refusal(400, "A decision has an id, approved as true or false, and perhaps a text as its reason.");
 }
 

@@ -1,10 +1,14 @@
 /**
  * Gives tool calls the IDs that people and browsers see. The model keeps its own.
  *
- * Some models repeat their IDs. An approval that comes twice or too late stays in its inbox, and would answer the next call
- * with that ID. So a run remembers the IDs that it has asked about, and a call that repeats one gets a suffix.
+ * A decision names this ID, so no other call of the run may have it once a person was asked. Many models repeat their IDs.
+ * A call keeps the model's ID only where that is certainly unused, because programs may rely on it. Otherwise it gets a
+ * random suffix. The ID is stored with the tool and the input in the answer of the model, and never changes.
  */
+import { randomHex } from "../client/request.js";
 import type { ProcessContext } from "../process/context.js";
+import type { Instance, OwnContext } from "../process/instance.js";
+import type { Call } from "./types.js";
 
 /** `p.vars` outlives the iterations of a loop. */
 const variable = "approvalIds";
@@ -12,45 +16,63 @@ const variable = "approvalIds";
 const askedMax = 16;
 /** Other IDs would make the name of an inbox too long, or hard to type. */
 const usable = /^[\w.:-]{1,80}$/;
+const suffixBytes = 6;
+
+/** For each agent that runs at the moment, the IDs of its calls. */
+const agentsOf = new WeakMap<Instance, Set<Set<string>>>();
+
+/** Runs an agent, whose IDs no agent beside it gets. */
+export async function withOwnIds<T>(p: ProcessContext, agent: (ownIds: Set<string>) => Promise<T>): Promise<T> {
+  const { instance } = p as OwnContext;
+  const agents = agentsOf.get(instance) ?? new Set<Set<string>>();
+  const ownIds = new Set<string>();
+  agentsOf.set(instance, agents.add(ownIds));
+  return agent(ownIds).finally(() => agents.delete(ownIds));
+}
 
 function askedIn({ vars }: ProcessContext): readonly string[] {
   return (vars[variable] as readonly string[] | undefined) ?? [];
 }
 
 /** An ID with a suffix never comes again. */
-export function rememberAsked(
-  p: ProcessContext,
-  { toolCallId: id, shownId }: { readonly toolCallId: string; readonly shownId: string },
-): void {
+export function rememberAsked(p: ProcessContext, { toolCallId: id, shownId }: Call): void {
   const asked = askedIn(p);
   if (id === shownId && asked.length < askedMax && !asked.includes(id)) p.vars[variable] = [...asked, id];
 }
 
 /** The IDs of one attempt of a model call. */
 export class CallIds {
-  readonly #asked: readonly string[];
-  readonly #suffix: string;
+  readonly #p: OwnContext;
+  readonly #ownIds: Set<string>;
   readonly #latest = new Map<string, string>();
   readonly #complete = new Set<string>();
-  #count = 0;
 
-  /** @param suffix differs between the model calls of a run */
-  constructor(p: ProcessContext, suffix: string) {
-    this.#asked = askedIn(p);
-    this.#suffix = suffix;
+  constructor(p: ProcessContext, ownIds: Set<string>) {
+    this.#p = p as OwnContext;
+    this.#ownIds = ownIds;
   }
 
   /** For the start or the whole of a call. After a whole call, the same ID means another call. */
   begin(id: string, isWhole: boolean): void {
     const isRepeated = this.#complete.delete(id);
     if (isRepeated || !this.#latest.has(id)) {
-      const isFree = !isRepeated && usable.test(id) && this.#asked.length < askedMax && !this.#asked.includes(id);
-      this.#latest.set(id, isFree ? id : `${usable.test(id) ? id : "call"}-${this.#suffix}${this.#count++}`);
+      const stem = usable.test(id) ? id : "call";
+      const keepsId = !isRepeated && stem === id && this.#isUnused(id);
+      if (keepsId) this.#ownIds.add(id);
+      this.#latest.set(id, keepsId ? id : `${stem}-${randomHex(suffixBytes)}`);
     }
     if (isWhole) this.#complete.add(id);
   }
 
   of(id: string): string {
     return this.#latest.get(id) ?? id;
+  }
+
+  /** A retry, a reset and a fork make a run forget some of its questions. */
+  #isUnused(id: string): boolean {
+    const { instance } = this.#p;
+    const asked = askedIn(this.#p);
+    const isOfOtherAgent = [...(agentsOf.get(instance) ?? [])].some((ids) => ids !== this.#ownIds && ids.has(id));
+    return instance.run.data.retried === undefined && !isOfOtherAgent && asked.length < askedMax && !asked.includes(id);
   }
 }

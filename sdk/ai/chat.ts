@@ -2,4 +2,4 @@
  * `slct/ai/chat`: the browser's side of a durable chat. It needs nothing but `fetch`.
  */
 export { DurableChatTransport } from "./transport.js";
-export type { DurableChatTransportOptions } from "./transport.js";
+export type { DecidingChat, DurableChatTransportOptions } from "./transport.js";

@@ -3,6 +3,7 @@
  *
  * `slct run why` uses this file too, so it must not import the optional package `ai`.
  */
+import { questionStep } from "../../protocol/names.js";
 import type { RecordOut } from "../../protocol/runs.js";
 
 /** Names of steps. Those with `~` only serve the agent itself. */
@@ -11,7 +12,7 @@ export const agentSteps = {
   /** The name of the tool follows. */
   tool: "tool ",
   /** The name of the tool follows. The result is the input of the call that waits for its approval. */
-  ask: "ask to run ",
+  ask: questionStep,
   convert: "~toModelOutput",
   ui: "~ui",
   // These follow an error. With their own names, a retry of the run does not take them for the steps that come instead.
@@ -32,9 +33,9 @@ export const pieceType = "data-slct-piece";
 /** The ID of the tool call follows. */
 export const approvalInbox = "approve-";
 
-/** The tool call for which the wait `op` expects an approval. The step before the wait has asked for it. */
+/** The tool call for which the wait `op` expects an approval. The first step of its branch has asked for it. */
 export function askedCall(records: readonly RecordOut[], op: string): { tool: string; input: string } | undefined {
-  const before = opBefore(op);
+  const before = op.replace(/\d+$/, "1");
   const { Name, Output, Cut } = records.find(({ Op }) => Op === before) ?? {};
   if (!Name?.startsWith(agentSteps.ask)) return undefined;
   const input = Cut !== undefined && typeof Output === "string" ? Output : JSON.stringify(Output ?? null);

@@ -10,6 +10,7 @@
  * The page names each turn, so it needs no response to know what it has started.
  */
 import type { UIMessage } from "ai";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 
 /** The messages up to the question of the last turn. Its answer is read as a stream. */
 export interface ChatOut {
@@ -22,6 +23,13 @@ export interface Decision {
   readonly id: string;
   readonly approved: boolean;
   readonly reason?: string | undefined;
+  /** The fingerprint of the call that the page shows. Pages up to 0.4.0 do not send it. */
+  readonly call?: string | undefined;
+}
+
+/** After a restore, or in a new chat with the same key, a run can use the ID of an old tab for another call. */
+export function fingerprintOfCall({ toolName, input }: { readonly toolName: string; readonly input: unknown }): string {
+  return longFingerprint(JSON.stringify([toolName, input]));
 }
 
 /** Begins a turn. */

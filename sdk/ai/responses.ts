@@ -12,7 +12,8 @@ import type { Turn } from "./chunks.js";
 import { checkedName, readPost, Refusal } from "./asks.js";
 import { keepAliveMs, lastEvent, type Post } from "./posts.js";
 import { ask } from "./next-turn.js";
-import { decide, findTurn, readChat, readShown, stop, type Chat, type TurnOptions } from "./turns.js";
+import { decide } from "./decisions.js";
+import { findTurn, readChat, readShown, stop, type Chat, type TurnOptions } from "./turns.js";
 
 const headers = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
 
@@ -87,7 +88,7 @@ function events({ client, signal: given }: Chat, turn: Turn, from: number): Read
       try {
         let next = await pieces.next();
         while (!next.done && offset++ < from) next = await pieces.next();
-        out.enqueue(`data: ${next.done ? lastEvent : JSON.stringify(next.value.chunk)}\n\n`);
+        out.enqueue(`data: ${next.done ? lastEvent : JSON.stringify(next.value)}\n\n`);
         if (next.done) out.close();
       } catch (error) {
         if (!signal.aborted && !isOutage(error)) throw error;

@@ -13,7 +13,7 @@ import { Failure, isSlctError } from "../values/errors.js";
 import { isRecord } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
 import { activityOf, lacksCode, toolNamed } from "./tool-kinds.js";
-import { askPerson } from "./approval.js";
+import { askPerson, type Siblings } from "./approval.js";
 import { inputFor } from "./calls.js";
 import { execute, type Asked } from "./execution.js";
 import { contextCode } from "./model-errors.js";
@@ -43,13 +43,13 @@ const noRetry = { never: () => true };
  * Returns undefined if the tool has no code here.
  * @throws an interruption of the agent; Failure `tool_context`
  */
-export async function answerCall(p: ProcessContext, asked: Asked): Promise<Outcome | undefined> {
+export async function answerCall(p: ProcessContext, asked: Asked, siblings: Siblings): Promise<Outcome | undefined> {
   const { options } = asked.round;
   const { toolCallId, toolName, shownId, error, approval = { approved: true }, providerApprovalId } = asked.call;
   if (error !== undefined) return failed(p, asked, error);
 
   const isAsked = approval.approved === undefined;
-  const { approved = false, reason } = isAsked ? await askPerson(p, asked.call, options) : approval;
+  const { approved = false, reason } = isAsked ? await askPerson(p, asked, siblings) : approval;
   const why = reason === undefined ? {} : { reason };
   const toProvider: Outcome["parts"] =
     providerApprovalId === undefined
@@ -61,7 +61,11 @@ export async function answerCall(p: ProcessContext, asked: Asked): Promise<Outco
     return { parts: [...toProvider, { type: "tool-result", toolCallId, toolName, output }] };
   }
   if (toProvider.length > 0) return { parts: toProvider };
+  return siblings.slots.use(() => executeCall(p, asked));
+}
 
+async function executeCall(p: ProcessContext, asked: Asked): Promise<Outcome | undefined> {
+  const { shownId } = asked.call;
   let [output, forModel]: [unknown?, ModelOutput?] = [];
   try {
     const running = begin(p as OwnContext, asked);

@@ -1,11 +1,19 @@
 /**
  * A `ChatTransport` of the AI SDK that talks to `chatHandler`. It repeats requests, and continues answers by offset.
  *
- * It runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK.
+ * It runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK but a hash.
  */
 import type { ChatRequestOptions, ChatTransport, UIMessage, UIMessageChunk } from "ai";
 import { PageState } from "./page-state.js";
-import { keepAliveMs, lastEvent, turnOfAnswer, type ChatOut, type Decision, type Post } from "./posts.js";
+import {
+  fingerprintOfCall,
+  keepAliveMs,
+  lastEvent,
+  turnOfAnswer,
+  type ChatOut,
+  type Decision,
+  type Post,
+} from "./posts.js";
 
 /** Options of a {@link DurableChatTransport}. */
 export interface DurableChatTransportOptions {
@@ -18,6 +26,8 @@ export interface DurableChatTransportOptions {
   /** `stop` of `useChat` also cancels the answer. A reload or a closed tab still does not. Default false. */
   readonly stopsModel?: boolean;
 }
+
+type Part = UIMessage["parts"][number];
 
 interface Posted {
   /** The offset in the answer at which the page reads on. */
@@ -32,6 +42,17 @@ interface OpenChat {
   posted: Promise<unknown>;
   /** How often `useChat` has resumed it. */
   resumes: number;
+  /** Resolves when the page has stopped reading an answer. It never rejects. */
+  reading: Promise<unknown>;
+  /** The IDs of the approvals whose decisions the page has read. */
+  readonly decided: Set<string>;
+}
+
+/** What {@link DurableChatTransport.decide} needs of the result of `useChat`. */
+export interface DecidingChat {
+  readonly id: string;
+  readonly messages: readonly UIMessage[];
+  resumeStream(options?: Pick<ChatRequestOptions, "headers">): Promise<void>;
 }
 
 interface Call {
@@ -77,6 +98,38 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
     if (turn !== null) await this.#json({ chatId }, "", { action: "stop", turn });
   }
 
+  /**
+   * Sends the decision about a request for approval at once, even while the answer streams or other tools execute. The page
+   * then shows the rest of the answer. It resolves when the server has stored the decision.
+   * @throws Error if the server refuses it, because the page is out of date
+   */
+  async decide(
+    chat: DecidingChat,
+    response: { readonly id: string; readonly approved: boolean; readonly reason?: string | undefined },
+    options: Pick<ChatRequestOptions, "headers"> = {},
+  ): Promise<void> {
+    const { id, approved, reason } = response;
+    const isAsking = (part: Part) => "toolCallId" in part && part.approval?.id === id;
+    const message = chat.messages.findLast(({ parts }) => parts.some(isAsking));
+    const part = message?.parts.find(isAsking);
+    if (message === undefined || part === undefined) throw new Error("The chat shows no such request for approval.");
+    const decisions = [{ id, approved, reason, call: shownCall(part) }];
+    await this.#json({ chatId: chat.id, ...options }, "", {
+      action: "decide",
+      turn: turnOfAnswer(message.id),
+      decisions,
+    });
+    void this.#showDecision(chat, id, options);
+  }
+
+  /** The stream of an answer ends when the run waits only for decisions, which may have been just before this one. */
+  async #showDecision(chat: DecidingChat, id: string, options: Pick<ChatRequestOptions, "headers">): Promise<void> {
+    const open = this.#chat(chat.id);
+    for (let reading; reading !== open.reading;) await (reading = open.reading);
+    if (open.decided.has(id)) return;
+    open.reading = chat.resumeStream(options).catch(() => undefined);
+  }
+
   /** Called by `useChat`. Posts only the user's last message or the decisions: the history is on the server. */
   async sendMessages(
     options: Parameters<ChatTransport<Message>["sendMessages"]>[0],
@@ -109,7 +162,13 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   }
 
   #chat(chatId: string): OpenChat {
-    const chat = this.#chats.get(chatId) ?? { state: new PageState(), posted: Promise.resolve(), resumes: 0 };
+    const chat = this.#chats.get(chatId) ?? {
+      state: new PageState(),
+      posted: Promise.resolve(),
+      resumes: 0,
+      reading: Promise.resolve(),
+      decided: new Set<string>(),
+    };
     this.#chats.set(chatId, chat);
     return chat;
   }
@@ -182,7 +241,8 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   }
 
   #answer(call: Call, turn: string, from: number): ReadableStream<UIMessageChunk> {
-    const { state } = this.#chat(call.chatId);
+    const chat = this.#chat(call.chatId);
+    const { state, decided } = chat;
     const cancelled = new AbortController();
     const abortSignal = AbortSignal.any([cancelled.signal, ...(call.abortSignal ? [call.abortSignal] : [])]);
     const read = (chunks: ReadableStreamDefaultController<UIMessageChunk>) =>
@@ -195,13 +255,21 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
             state.onEnd(turn);
             return chunks.close();
           }
-          chunks.enqueue(JSON.parse(data) as UIMessageChunk);
+          const chunk = JSON.parse(data) as UIMessageChunk;
+          if (chunk.type === "tool-approval-request") decided.delete(chunk.approvalId);
+          if (chunk.type === "tool-approval-response") decided.add(chunk.approvalId);
+          chunks.enqueue(chunk);
           from += 1;
           if (from === 1) state.onAnswer(turn);
         }
         throw new Error("the connection has closed before the end of the answer");
       });
-    return new ReadableStream({ start: read, cancel: () => cancelled.abort() });
+    const start = (chunks: ReadableStreamDefaultController<UIMessageChunk>) => {
+      const reading = read(chunks);
+      chat.reading = reading.catch(() => undefined);
+      return reading;
+    };
+    return new ReadableStream({ start, cancel: () => cancelled.abort() });
   }
 
   async #fetch({ chatId, headers: given }: Call, query: string, signal: AbortSignal, body?: string): Promise<Response> {
@@ -261,11 +329,16 @@ function postOf(messages: readonly UIMessage[], isAgain: boolean): Post {
   const decisions = (message?.parts ?? []).flatMap((part): Decision[] => {
     if (!("toolCallId" in part) || part.state !== "approval-responded") return [];
     const { id, approved, reason } = part.approval;
-    return [{ id, approved, reason }];
+    return [{ id, approved, reason, call: shownCall(part) }];
   });
   if (message === undefined || decisions.length === 0)
     throw new Error("The last message must be the user's, or have a response to an approval request.");
   return { action: "decide", turn: turnOfAnswer(message.id), decisions };
+}
+
+function shownCall(part: Part): string {
+  const toolName = part.type === "dynamic-tool" ? part.toolName : part.type.slice("tool-".length);
+  return fingerprintOfCall({ toolName, input: "input" in part ? part.input : undefined });
 }
 
 /** `crypto.randomUUID` is missing on pages without HTTPS. */

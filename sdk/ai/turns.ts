@@ -13,13 +13,12 @@ import type { StartOptions } from "../client.js";
 import { codingOf } from "../client/access.js";
 import { seeTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
-import { unless } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
-import { follow, inboxOf, stopReason, waitsFor } from "./answer.js";
+import { stopReason } from "./answer.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
-import type { ChatOut, Decision } from "./posts.js";
+import type { ChatOut } from "./posts.js";
 import { shownAnswer, type Reader } from "./stored-answer.js";
 import { forPage, type StoredMessage } from "./told.js";
 
@@ -53,31 +52,6 @@ export async function findTurn(chat: Chat, name: string): Promise<Turn> {
   const [turn] = await turnsOf(chat, { turn: name });
   if (turn === undefined) throw new Refusal(404, "This chat has no such answer.");
   return turn;
-}
-
-/**
- * Passes decisions to the run of a turn. They count only for requests that its answer has made and still waits for.
- * @returns the offset in the answer after these requests
- */
-export async function decide({ client, signal }: Chat, turn: Turn, decisions: readonly Decision[]): Promise<number> {
-  let offset = 0;
-  for await (const { blockers } of follow(client, turn, signal)) {
-    offset += 1;
-    const decided = blockers.flatMap((asking) => {
-      const decision = decisions.find(({ id }) => [id, id + turn.approvalSuffix].includes(asking.approvalId));
-      return decision ? [{ asking, ...decision }] : [];
-    });
-    if (decided.length === 0) continue;
-    const run = await client.getRun(turn.runId, { values: "none", signal });
-    for (const { asking, approved, reason } of decided.filter(({ asking }) => waitsFor(run, turn, asking))) {
-      const said = { approved, ...(reason !== undefined && { reason }) };
-      // Of two decisions at the same time, only the first is stored.
-      const requestId = `decision-${run.CreatedAt}`;
-      await client.tell(turn.runId, inboxOf(asking), said, { requestId, signal }).catch(unless("ended"));
-    }
-    return offset;
-  }
-  throw new Refusal(404, "This answer has not asked for such an approval.");
 }
 
 export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> {

@@ -45,6 +45,17 @@ export interface Answer {
   readonly prepared?: Prepared;
   /** Only with `prepareStep`, for its `steps`. */
   readonly report?: Report;
+  /** Only if the agent has more to do. Workers up to 0.4.0 do not write it. */
+  readonly plan?: Plan;
+}
+
+/** The options that decide what follows an answer. They are stored with it, so a deployment can change them under open runs. */
+export interface Plan {
+  /** The most tool calls that execute at a time. */
+  readonly width: number;
+  /** The time for a person to decide. Absent: there is no limit. */
+  readonly timeoutMs?: number;
+  readonly isLast: boolean;
 }
 
 export interface Call {

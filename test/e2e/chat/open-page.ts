@@ -21,7 +21,7 @@ export async function openPage(
   const sendAutomaticallyWhen = lastAssistantMessageIsCompleteWithApprovalResponses;
   const chat = new Chat({ id, transport, state, sendAutomaticallyWhen });
   if (resumes) await chat.resumeStream();
-  return Object.assign(chat, { cancel: () => transport.stop(id) });
+  return Object.assign(chat, { cancel: () => transport.stop(id), durable: transport });
 }
 
 export const partsOf = ({ messages }: Chat) =>
