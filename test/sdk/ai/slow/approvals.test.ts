@@ -106,7 +106,7 @@ test("a page that shows another input under the same ID is refused", async () =>
   const message: UIMessage = { id: "m1", role: "user", parts: [{ type: "text", text: "Refund" }] };
   await old.sendMessage(message);
   await client.terminate(turn);
-  await client.deleteState(turn);
+  await client.deleteState(turn, { force: true });
   await other.sendMessage(message);
 
   await expect(old.durable.decide(old, await questionOn(old))).rejects.toThrow(/shows another call/);
