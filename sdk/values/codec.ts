@@ -100,7 +100,7 @@ export function codecNamed(codecs: Codecs, name: string): Codec {
  */
 export function encrypted(key: Uint8Array, options: EncryptionOptions | string = {}): Codec {
   const given = typeof options === "object" && options !== null ? options : { name: options };
-  const { name: keyName = "1", covers, ...unknown } = given as EncryptionOptions;
+  const { name: keyName = "1", covers, ...unknown } = given;
   if (Object.keys(unknown).length > 0 || ![undefined, "runs", "all"].includes(covers))
     throw new TypeError('encrypted: the options are `name`, and `covers` with the value "runs" or "all"');
   const algorithm = "AES-GCM";

@@ -18,7 +18,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { isHistoryLink } from "../../protocol/history.js";
 import { isReference } from "../../protocol/large-values.js";
 import { carriesMessages, isAnswerChannel, scheduleName } from "../../protocol/names.js";
-import { isEnvelope, type WrittenError } from "../../protocol/run.js";
+import { isEnvelope, type Envelope, type WrittenError } from "../../protocol/run.js";
 import { errorOut } from "../../protocol/summary.js";
 import { toBase64 } from "./bytes.js";
 import { codecForAll, decode, type Codec, type Codecs } from "./codec.js";
@@ -183,6 +183,6 @@ function replaced(json: unknown, replace: (part: unknown) => { readonly by: unkn
 /** A host cannot open the envelope of a signal, so it passes that on to its worker as the value. */
 export function signalForHost(sent: Json | undefined): Json | undefined {
   if (!isEnvelope(sent)) return sent;
-  const { codec, bytes, values } = sent;
+  const { codec, bytes, values }: Envelope = sent;
   return { value: { ...encodedValueOf(codec, bytes), isSignal: true, ...(values && { values }) } };
 }

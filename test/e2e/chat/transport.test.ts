@@ -21,7 +21,8 @@ let gate: Gate;
 
 beforeAll(async () => {
   cluster = await TestCluster.open(1);
-  const options = { endpoints: [cluster.member("n1").api], namespace: "shop", codec: encrypted(new Uint8Array(32)) };
+  const codec = encrypted(new Uint8Array(32), { covers: "all" });
+  const options = { endpoints: [cluster.member("n1").api], namespace: "shop", codec };
   client = createClient(options);
   const agent = gatedAgent((event) => (event.startsWith("word ") || events.push(event), gate(event)));
   running = worker({ ...options, processes: [agent, buggy, failing], grace: 0, warn: () => undefined });

@@ -216,8 +216,10 @@ describe("while the option is rolled out", () => {
 
 describe("a definition with requireCodec", () => {
   const options = { version: 1, requireCodec: true };
-  const strict = workflow("strict", { ...options, signals: { go: typed<string>() }, requests }, (p, _: string) =>
-    p.inbox("go"),
+  const strict = workflow(
+    "strict",
+    { ...options, signals: { go: typed<string>() }, requests },
+    async (p, input: string) => [input, await p.inbox("go")],
   );
   const vault = object("vault", options, { initial: () => null, handlers: { put: (_, one: string) => one } });
   const task = activity<string, string>("jobs", "strict", { requireCodec: true });
@@ -243,6 +245,6 @@ describe("a definition with requireCodec", () => {
     await expect(call(cluster.client)).rejects.toMatchObject(error);
     expect([(await client.listRuns()).Runs.map(({ ID }) => ID), uploads]).toEqual([["strict/1"], []]);
     await run.tell("go", "encoded");
-    expect(await cluster.complete(run.result())).toBe("encoded");
+    expect(await cluster.complete(run.result())).toEqual([secret, "encoded"]);
   });
 });
