@@ -1,7 +1,7 @@
 /**
  * The chat page, in Preact. With React, `useChat` of @ai-sdk/react replaces the class `Chat`.
  */
-import { AbstractChat, getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
+import { AbstractChat, getToolName, isToolUIPart } from "ai";
 import type { ChatInit, ChatState, DynamicToolUIPart, ToolUIPart, UIMessage } from "ai";
 import { render } from "preact";
 import { DurableChatTransport } from "slct/ai/chat";
@@ -30,7 +30,7 @@ const id = new URLSearchParams(location.search).get("chat") ?? crypto.randomUUID
 history.replaceState(null, "", `?chat=${encodeURIComponent(id)}`);
 
 const transport = new DurableChatTransport({ api: "/api/chat" });
-const chat = new Chat({ id, transport, sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses });
+const chat = new Chat({ id, transport });
 const suggestions = ["Where is order 1043?", "Please refund order 1042"];
 const toolTitles: Record<string, string> = {
   lookUpOrder: "Look up order",
@@ -130,7 +130,7 @@ function Message({ role, parts }: UIMessage) {
 function ToolCall(part: ToolUIPart | DynamicToolUIPart) {
   const name = getToolName(part);
   const decide = (approved: boolean) => () => {
-    if (part.approval) void chat.addToolApprovalResponse({ id: part.approval.id, approved });
+    if (part.approval) transport.decide(chat, { id: part.approval.id, approved }).catch(chat.fail);
     focusInput();
   };
   return (
@@ -140,7 +140,7 @@ function ToolCall(part: ToolUIPart | DynamicToolUIPart) {
         {String((part.input as { order?: number } | undefined)?.order ?? "")}
       </span>
       <b>{toolStates[part.state] ?? "running"}</b>
-      {part.state === "approval-requested" && chat.status === "ready" && (
+      {part.state === "approval-requested" && (
         <div>
           <button class="primary" onClick={decide(true)}>
             Approve

@@ -1,7 +1,8 @@
 /**
  * A worker to be killed: `node shop-worker.js <endpoint> <release> <version>`. It prints each {@link Event} as JSON.
  *
- * Its model calls the tool that a message names after a `!`. For "Think", it waits within its answer until it gets a line.
+ * Its model calls the tools that a message names, each after a `!`. For "Think", it waits within its answer until it gets a line,
+ * and so does the tool `slow`.
  */
 import { once } from "node:events";
 import { tool, type UIMessage } from "ai";
@@ -27,6 +28,7 @@ const returning = (name: Event, output: () => string) => () => {
 };
 const tools = {
   pay: tool({ inputSchema, execute: returning("pay", () => "paid") }),
+  slow: tool({ inputSchema, execute: () => once(process.stdin, "data").then(() => "over") }),
   report: tool({ inputSchema, execute: returning("report", () => numbered(10_000_000)) }),
   dump: tool({ inputSchema, execute: returning("dump", () => numbered(1_500_000)) }),
   file: tool({ inputSchema, execute: returning("file", () => numbered(300_000)) }),
@@ -43,8 +45,9 @@ const model = new MockLanguageModelV4({
     print(lines);
     const last = lines.at(-1) ?? "";
     if (last === "user: Think") return Promise.resolve({ stream: ReadableStream.from(thinking(abortSignal)) });
-    const name = /^user: !(\w+)/.exec(last)?.[1];
-    const parts = name ? [call("call_1", name), finish("tool-calls")] : [...say("Done."), finish("stop")];
+    const names = last.startsWith("user: ") ? (last.match(/(?<=!)\w+/g) ?? []) : [];
+    const calls = names.map((name, at) => call(`call_${at + 1}`, name));
+    const parts = calls.length > 0 ? [...calls, finish("tool-calls")] : [...say("Done."), finish("stop")];
     return Promise.resolve({ stream: streamOf(parts) });
   },
 });

@@ -90,7 +90,7 @@ test("without a store, the page shows why its photo is refused", async () => {
 
 test("an approval outlasts a new worker of its version, and gives way to a message under the next version", async () => {
   const first = startWorker(api);
-  const page = await openTab(await startWeb(api, { script }), "approval");
+  const page = await openTab(await startWeb(api, { script }), "approval?earlier");
   await say(page, "!pay");
   await shows(page, ["!pay", asking]);
   await first.kill();
@@ -118,6 +118,23 @@ test("an approval outlasts a new worker of its version, and gives way to a messa
     ...["user: !pay less", "assistant: calls pay", "tool: paid"],
   ]);
   expect(await statusesOf("approval")).toEqual(["completed", "terminated", "completed"]);
+}, 120_000);
+
+test("an approval executes its tool at the click, beside a slow tool and a second request", async () => {
+  const worker = startWorker(api);
+  const page = await openTab(await startWeb(api, { script }), "slow");
+  const [question, hasPaid] = ["!pay !slow !pay", "pay output-available paid"];
+  const approveFirst = () => page.getByRole("button", { name: "Approve" }).first().click();
+  await say(page, question);
+  await shows(page, [question, asking, "slow input-available", asking], "streaming");
+  await approveFirst();
+  await shows(page, [question, hasPaid, "slow input-available", asking], "streaming");
+  worker.proceed();
+  await shows(page, [question, hasPaid, "slow output-available over", asking]);
+  await approveFirst();
+  await shows(page, [question, hasPaid, "slow output-available over", ...paid]);
+  await worker.kill();
+  expect(worker.actions()).toEqual(["pay", "pay"]);
 }, 120_000);
 
 test("an outdated tab is refused, and recovers by loading the chat or by a reload", async () => {

@@ -1,5 +1,6 @@
 /**
- * A page that uses React's `useChat` as docs/sdk/agents.md shows it. Its address may have `?stopsModel`.
+ * A page that uses React's `useChat` as docs/sdk/agents.md shows it. Its address may have `?stopsModel`. With `?earlier`, it
+ * decides as the pages of 0.4.0 do.
  */
 import { useChat, type UseChatHelpers } from "@ai-sdk/react";
 import { getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai";
@@ -10,6 +11,7 @@ import { DurableChatTransport } from "../../../../sdk/ai/chat.js";
 type Decide = UseChatHelpers<UIMessage>["addToolApprovalResponse"];
 
 const stopsModel = new URLSearchParams(location.search).has("stopsModel");
+const isEarlier = new URLSearchParams(location.search).has("earlier");
 const transport = new DurableChatTransport({ api: "/api/chat", stopsModel });
 
 function Chat({ id, messages }: { id: string; messages: UIMessage[] }) {
@@ -18,8 +20,9 @@ function Chat({ id, messages }: { id: string; messages: UIMessage[] }) {
     messages,
     transport,
     resume: true,
-    sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses,
+    ...(isEarlier && { sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses }),
   });
+  const decide: Decide = isEarlier ? chat.addToolApprovalResponse : (decision) => transport.decide(chat, decision);
   const text = useRef<HTMLInputElement>(null);
   const photo = useRef<HTMLInputElement>(null);
 
@@ -36,7 +39,7 @@ function Chat({ id, messages }: { id: string; messages: UIMessage[] }) {
   return (
     <>
       {chat.messages.map((message) => (
-        <Message key={message.id} message={message} decide={chat.addToolApprovalResponse} />
+        <Message key={message.id} message={message} decide={decide} />
       ))}
       {chat.error && <p role="alert">{chat.error.message}</p>}
       <p role="status">{chat.status}</p>
