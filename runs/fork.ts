@@ -18,6 +18,7 @@ import { requestIdFor } from "./change.js";
 import { originals, storedLength } from "./outline.js";
 import { repairOut } from "./repair.js";
 import { droppedChildren, noChildren, risksOfSpent } from "./rewind/dropped-children.js";
+import { checkLastTurn } from "./rewind/later-turns.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
 import { checkRisks } from "./rewind/rewind.js";
@@ -120,6 +121,7 @@ async function checkedFork(
   { id, request }: Identity,
   options: ForkOptions,
 ): Promise<{ readonly data: RunningData; readonly report: Report }> {
+  await checkLastTurn(service, plan.seen);
   const data = forkedData(plan, {
     id: id.slice(plan.seen.space.length),
     version: options.version,

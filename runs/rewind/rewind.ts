@@ -23,6 +23,7 @@ import type { Service } from "../service.js";
 import { apart, unless, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
+import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
@@ -49,12 +50,16 @@ export interface Call {
 
 /** @returns undefined for a repeated request. @throws `bad_request`, `too_large`, `busy`, `encoded`, `version_mismatch` */
 export async function carryOut(service: Service, plan: Rewind, order: Order): Promise<Effects | undefined> {
+  const revives = plan.way !== "compensate";
+  if (revives) await checkLastTurn(service, plan.seen);
   const report = newReport();
   report.Warnings.push(...warningsAbout(plan));
   checkRisks(service, await risksOfReplaced(service, plan), order, report);
   const findings = await check(service, plan, order, report);
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
   await dropOutline(service, plan.seen.state);
+  const overtaken = revives && !order.isDryRun && (await cancelIfOvertaken(service, plan.seen));
+  if (overtaken) warn(report, overtaken);
   return isNew ? effectsOf(report, plan.request.verb === "reset") : undefined;
 }
 
