@@ -7,4 +7,5 @@ export type { ActivityToolOptions } from "./ai/tool-kinds.js";
 export { stepOf } from "./ai/tools.js";
 export type { AgentOptions, AgentResult, AgentUsage, ModelSettings, OpenToolCall } from "./ai/options.js";
 export { chatHandler } from "./ai/responses.js";
+export type { ChatHandlerOptions } from "./ai/error-texts.js";
 export type { TurnOptions } from "./ai/turns.js";

@@ -15,6 +15,7 @@ import { agentSteps } from "./names.js";
 import { modelNotes } from "./notes.js";
 import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
 import { Slots } from "./slots.js";
+import { withoutSuspects } from "./suspects.js";
 import { answerCall } from "./tools.js";
 import type { Answer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
@@ -69,6 +70,7 @@ async function converse(p: ProcessContext, options: Options, ownIds: Set<string>
   let usage: AgentUsage = { inputTokens: 0, outputTokens: 0, totalTokens: 0 };
   for (;;) {
     const answer = await askModel(p, round, ownIds);
+    if (answer.lacksSuspects) round = { ...round, chat: withoutSuspects(round.chat).chat };
     const { content, calls, finishReason, plan = planOf(round) } = answer;
     for (const { shownId } of calls) ownIds.add(shownId);
     const outcomes = await answerCalls(p, { round, answer, plan });

@@ -10,6 +10,7 @@ import type { Client, Published } from "../client.js";
 import { Chunks, withoutVoid, type Turn } from "./chunks.js";
 import { approvalInbox } from "./names.js";
 import type { Asking } from "./progress.js";
+import { storedEnds, type Reader } from "./stored-calls.js";
 
 type Value = Published<UIMessageChunk>;
 
@@ -19,9 +20,10 @@ const failed = "The answer has failed.";
 const paused = "The answer is held up by a fault on the server.";
 
 /** Follows an answer until its run ends, is paused, or waits only for approvals: `useChat` sends none while it reads. */
-export async function* follow(client: Client, turn: Turn, given: AbortSignal): AsyncGenerator<UIMessageChunk> {
+export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMessageChunk> {
+  const { client } = reader;
   const left = new AbortController();
-  const signal = AbortSignal.any([given, left.signal]);
+  const signal = AbortSignal.any([reader.signal, left.signal]);
   const chunks = new Chunks(turn);
   const values = valuesOf(client, turn, signal);
   const halted = client.getRun(turn.runId, { until: "ended", wait: Infinity, values: "none", signal });
@@ -41,14 +43,14 @@ export async function* follow(client: Client, turn: Turn, given: AbortSignal): A
       if (next === "paused") return void (yield { type: "error", errorText: paused });
       if (next.done) break;
       count = next.value.offset + 1;
-      const chunk = chunks.next(next.value.value);
+      const chunk = chunks.next(next.value.value, next.value.step);
       if (chunk) yield chunk;
     }
     const run = await halted;
     // A limit cancels the run that it drops or replaces.
     const isDropped = run.Status === "cancelled" && countOf(run) === 0 && run.Error?.Message !== stopReason;
     const hasFailed = run.Status === "failed" || run.Status === "terminated" || isDropped;
-    yield* chunks.last(hasFailed ? failed : undefined);
+    yield* chunks.last(await storedEnds(reader, turn, chunks), hasFailed ? failed : undefined);
   } finally {
     left.abort();
   }

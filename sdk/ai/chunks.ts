@@ -35,6 +35,8 @@ export function withoutVoid<T extends Provenance & { readonly value: UIMessageCh
 }
 
 export class Chunks {
+  /** By the ID of a tool call, the operation of the model call that has made it. */
+  readonly steps = new Map<string, string>();
   readonly #turn: Turn;
   readonly #progress = new Progress();
   /** The beginning of a chunk that comes in pieces. */
@@ -54,9 +56,15 @@ export class Chunks {
     return this.#progress.blockers;
   }
 
-  /** Undefined if the page gets nothing for this value now. */
-  next(value: UIMessageChunk): UIMessageChunk | undefined {
+  /** Those of {@link steps} whose calls are running. */
+  get running(): ReadonlyMap<string, string> {
+    return new Map([...this.steps].filter(([id]) => this.#progress.isRunning(id)));
+  }
+
+  /** Undefined if the page gets nothing for this value now. @param step the operation that has published it */
+  next(value: UIMessageChunk, step = ""): UIMessageChunk | undefined {
     const chunk = this.#joined(value);
+    if (chunk?.type === "tool-input-available") this.steps.set(chunk.toolCallId, step);
     if (chunk?.type === "finish") this.#errorText = undefined;
     // An error ends the page's reading, so it comes last. A retry of the run can also make it void.
     if (chunk?.type === "error") this.#errorText = chunk.errorText;
@@ -66,10 +74,15 @@ export class Chunks {
     return own;
   }
 
-  /** @param failure the text for the page if the run has failed, and has not published one */
-  last(failure?: string): UIMessageChunk[] {
+  /**
+   * @param stored the ends of calls that only the journal has
+   * @param failure the text for the page if the run has failed, and has not published one
+   */
+  last(stored: readonly UIMessageChunk[], failure?: string): UIMessageChunk[] {
+    for (const chunk of stored) this.#progress.add(chunk);
+    const ends = [...stored, ...this.#progress.endings()];
     const errorText = this.#errorText ?? failure;
-    return [...this.#progress.endings(), ...(errorText === undefined ? [] : [{ type: "error" as const, errorText }])];
+    return errorText === undefined ? ends : [...ends, { type: "error", errorText }];
   }
 
   /** An attempt that dies can leave pieces behind. The next one begins with a whole chunk. */

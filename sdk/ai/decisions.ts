@@ -7,7 +7,7 @@ import { Refusal } from "./asks.js";
 import { Chunks, type Turn } from "./chunks.js";
 import { fingerprintOfCall, type Decision } from "./posts.js";
 import type { Asking } from "./progress.js";
-import type { Reader } from "./stored-answer.js";
+import type { Reader } from "./stored-calls.js";
 
 interface Question extends Asking {
   /** The fingerprint of its tool and its input. */

@@ -33,6 +33,7 @@ const lastingKinds: readonly (readonly [RegExp, Lasting | undefined])[] = [
   [/context_(length|window|size)|too_(large|long)|above_max_length/i, "content"],
 ];
 
+const refusalCodes: readonly unknown[] = ["400", "413", "415", "422"];
 /** Statuses below 500 after which another attempt may succeed. */
 const passingStatuses = [408, 409, 429];
 
@@ -56,6 +57,12 @@ export function modelError(thrown: unknown, step: StepContext): Error {
   if (isFinal) return new Failure(text, { code, ...(lasting === "content" && { details: { refused: true } }) });
   if (isRecord(responseHeaders)) obeyRetryAfter(responseHeaders, step);
   return Object.assign(new Error(text), { code });
+}
+
+/** Whether a failed model call may have been refused for its messages. Only a request without them can tell. */
+export function isRefusal(error: { readonly code?: unknown; readonly details?: unknown } | undefined): boolean {
+  const { code, details } = error ?? {};
+  return refusalCodes.includes(code) || (isRecord(details) && details["refused"] === true);
 }
 
 function lastingOf(thrown: unknown): Lasting | undefined {

@@ -5,22 +5,43 @@
 import { streamText, toUIMessageChunk } from "ai";
 import type { LanguageModelUsage, StepResult, TextStreamPart, ToolSet } from "ai";
 import type { StepContext } from "../process/context.js";
+import { Failure } from "../values/errors.js";
 import type { CallIds } from "./call-ids.js";
 import { callsOf } from "./calls.js";
-import { modelError } from "./model-errors.js";
+import { isRefusal, modelError } from "./model-errors.js";
+import { leftOutType } from "./names.js";
 import { contextsOf, settingsOf, type AgentUsage } from "./options.js";
 import { plain } from "./plain.js";
 import { prepare, startOf, type Start } from "./preparation.js";
 import { asOrdinary, withFoundTools } from "./search.js";
 import { checkFits } from "./size.js";
 import { reportOf } from "./step-result.js";
+import { withoutSuspects } from "./suspects.js";
 import type { Answer, Call, Options, Prepared, Round } from "./types.js";
 import { write } from "./ui.js";
 
 type Part = TextStreamPart<ToolSet>;
 
+/** The model gets the whole chat. Only if it refuses that, it gets a second request without the suspects. */
 export async function callModel(round: Round, ids: CallIds, step: StepContext): Promise<Answer> {
+  const { options } = round;
+  if (step.attempt > 1) await write(step, options, { type: "reset-step" });
+  try {
+    return await request(round, ids, step);
+  } catch (thrown) {
+    if (!(thrown instanceof Failure) || !isRefusal(thrown)) throw thrown;
+    const { chat, leftOut } = withoutSuspects(round.chat);
+    if (leftOut.messageIds.length + leftOut.toolCallIds.length === 0) throw thrown;
+    // If this request fails too, the next `reset-step` removes the mark.
+    await write(step, options, { type: "reset-step" });
+    await write(step, options, { type: leftOutType, data: leftOut });
+    return { ...(await request({ ...round, chat }, ids, step)), lacksSuspects: true };
+  }
+}
+
+async function request(round: Round, ids: CallIds, step: StepContext): Promise<Answer> {
   const { signal } = step;
+  signal.throwIfAborted();
   const ended = new AbortController();
   // A model may ignore its signal.
   const aborted = new Promise<never>((_, reject) =>
@@ -38,7 +59,6 @@ export async function callModel(round: Round, ids: CallIds, step: StepContext): 
 async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abortSignal: AbortSignal): Promise<Answer> {
   const { options } = round;
   const { model, output, tools = {} } = options;
-  if (step.attempt > 1) await write(step, options, { type: "reset-step" });
   const start = await startOf(round);
   const { instructions, messages } = start;
   let prepared: Prepared | undefined;

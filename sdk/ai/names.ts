@@ -30,6 +30,9 @@ export const readsHistories = 1;
  */
 export const pieceType = "data-slct-piece";
 
+/** The type of the part that says what the model has not got of the chat. It has `data: { messageIds, toolCallIds }`. */
+export const leftOutType = "data-slct-left-out";
+
 /** The ID of the tool call follows. */
 export const approvalInbox = "approve-";
 
@@ -40,8 +43,4 @@ export function askedCall(records: readonly RecordOut[], op: string): { tool: st
   if (!Name?.startsWith(agentSteps.ask)) return undefined;
   const input = Cut !== undefined && typeof Output === "string" ? Output : JSON.stringify(Output ?? null);
   return { tool: Name.slice(agentSteps.ask.length), input };
-}
-
-export function opBefore(op: string): string {
-  return op.replace(/\d+$/, (last) => String(Number(last) - 1));
 }

@@ -5,9 +5,9 @@ import type { UIMessage } from "ai";
 import type { Json } from "../../protocol/answers.js";
 import { edited, type Edit, type HistoryLink, type Message } from "../../protocol/history.js";
 import { valueBytesMax, type Escaped } from "../../protocol/large-values.js";
-import type { Seen } from "../../protocol/summary.js";
+import { isEnd, type Seen } from "../../protocol/summary.js";
 import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../client/histories.js";
-import { isSlctError } from "../values/errors.js";
+import { isSlctError, unless } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
 import { sizeOf, sizeText, survey } from "../values/size.js";
@@ -16,7 +16,7 @@ import type { Turn } from "./chunks.js";
 import { noTurn, type Ask } from "./posts.js";
 import { hasWorkerForHistories, shownAnswer, storedAnswer } from "./stored-answer.js";
 import { shownPart, type StoredMessage, type StoredPart } from "./told.js";
-import { endTurn, linkOf, messagesOf, numberText, prefixOf, turnsMax, turnsOf, type Chat } from "./turns.js";
+import { endTurn, linkOf, messagesOf, numberText, prefixOf, stop, turnsMax, turnsOf, type Chat } from "./turns.js";
 
 /** The input of a turn. With a link, `messages` has only the new one. */
 interface Input {
@@ -62,6 +62,13 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
     .catch(ifTooLarge);
   if (!created && !(await hasStarted()))
     throw new Refusal(409, "Another message has arrived in this chat at the same time.");
+  if (last) await stopIfRevived(chat, last);
+}
+
+/** A repair may have revived the turn just before it got its successor. runs/rewind/later-turns.ts refuses later ones. */
+async function stopIfRevived(chat: Chat, turn: Turn): Promise<void> {
+  const run = await chat.client.getRun(turn.runId, { values: "none", signal: chat.signal }).catch(unless("not_found"));
+  if (run && !isEnd(run.Status)) await stop(chat, turn);
 }
 
 /** The last turn, unless the page has not seen it. Undefined if the chat has none. */

@@ -17,6 +17,9 @@ export interface Asking {
 const stopped = "The answer has ended before this call.";
 const interrupted = "The answer has ended during this call. It may have had its effect.";
 
+/** Whether this text of an error only says that the answer has ended. */
+export const isOwnText = (text: string) => text === stopped || text === interrupted;
+
 export class Progress {
   readonly #texts = new Set<string>();
   readonly #reasonings = new Set<string>();
@@ -46,6 +49,10 @@ export class Progress {
   get blockers(): readonly Asking[] {
     const asking = this.#asking();
     return asking.length === this.#texts.size + this.#reasonings.size + this.#calls.size ? asking : [];
+  }
+
+  isRunning(toolCallId: string): boolean {
+    return this.#calls.get(toolCallId)?.state === "running";
   }
 
   /** Chunks that finish all that is open. A model refuses a history in which a tool call has no result. */

@@ -9,6 +9,7 @@ import type { ProcessRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { follow } from "./answer.js";
 import type { Turn } from "./chunks.js";
+import { withShownError, type ChatHandlerOptions } from "./error-texts.js";
 import { checkedName, readPost, Refusal } from "./asks.js";
 import { keepAliveMs, lastEvent, type Post } from "./posts.js";
 import { ask } from "./next-turn.js";
@@ -29,13 +30,14 @@ const headers = { "cache-control": "no-store, no-transform", "x-content-type-opt
 export function chatHandler(
   client: Client,
   workflow: ProcessRef<UIMessage[], unknown> | string,
+  { onError }: ChatHandlerOptions = {},
 ): (request: web.Request, chat: string, options?: TurnOptions) => Promise<web.Response> {
   return async (request, given, options = {}) => {
     const access = accessOf(client);
     if (access === undefined) throw new TypeError("chatHandler: the client must be one that createClient has made");
     try {
       const key = checkedName(given, "The key of a chat");
-      return await respond({ client, access, workflow, options, key, signal: request.signal }, request);
+      return await respond({ client, access, workflow, options, onError, key, signal: request.signal }, request);
     } catch (error) {
       if (error instanceof Refusal) return new Response(error.message, { status: error.status, headers });
       if (!request.signal.aborted && !isOutage(error)) throw error;
@@ -75,10 +77,10 @@ async function act(chat: Chat, post: Post): Promise<number> {
 }
 
 /** It reads only as fast as the page does. A page that leaves ends the reading, and not the run. */
-function events({ client, signal: given }: Chat, turn: Turn, from: number): ReadableStream<string> {
+function events(chat: Chat, turn: Turn, from: number): ReadableStream<string> {
   const left = new AbortController();
-  const signal = AbortSignal.any([given, left.signal]);
-  const pieces = follow(client, turn, signal);
+  const signal = AbortSignal.any([chat.signal, left.signal]);
+  const pieces = follow({ ...chat, signal }, turn);
   let offset = 0;
   return new ReadableStream({
     async pull(out) {
@@ -88,7 +90,7 @@ function events({ client, signal: given }: Chat, turn: Turn, from: number): Read
       try {
         let next = await pieces.next();
         while (!next.done && offset++ < from) next = await pieces.next();
-        out.enqueue(`data: ${next.done ? lastEvent : JSON.stringify(next.value)}\n\n`);
+        out.enqueue(`data: ${next.done ? lastEvent : JSON.stringify(withShownError(next.value, chat))}\n\n`);
         if (next.done) out.close();
       } catch (error) {
         if (!signal.aborted && !isOutage(error)) throw error;

@@ -18,20 +18,13 @@ export type StoredPart = UIMessage["parts"][number] & {
 
 export interface StoredMessage extends UIMessage {
   readonly parts: StoredPart[];
-  /** Of an answer: it has ended because the model refused a request, as it would again. */
+  /** Of an answer: it has ended because the model refused a request. */
   readonly refusedByModel?: true;
 }
 
-/** A refusal is not blamed on a tool's output of fewer characters, so the model still learns what its tools have done. */
-const harmlessLengthMax = 2000;
-const refusedOutput: ModelOutput = {
-  type: "error-text",
-  value: "The tool has run, but its output is left out, because the model has refused a request with it.",
-};
-
 /** The conversion is asynchronous and may call `toModelOutput`, so only steps may do it. */
 export async function forModel(chat: readonly (ModelMessage | UIMessage)[], tools: ToolSet): Promise<ModelMessage[]> {
-  const converted = withoutRefused(chat).map(async (message) =>
+  const converted = chat.map(async (message) =>
     "parts" in message
       ? convertToModelMessages([asMade(message)], {
           tools: tellingAgain(message, tools),
@@ -40,13 +33,6 @@ export async function forModel(chat: readonly (ModelMessage | UIMessage)[], tool
       : [message],
   );
   return (await Promise.all(converted)).flat();
-}
-
-/** The message as a page gets it. */
-export function forPage(stored: StoredMessage): UIMessage {
-  const message = { ...stored, parts: stored.parts.map(shownPart) };
-  delete message.refusedByModel;
-  return message;
 }
 
 export function shownPart(stored: StoredPart): UIMessage["parts"][number] {
@@ -85,7 +71,7 @@ function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
 }
 
 /** A chat may have only the note of a long output. `toModelOutput` would take it for the output, and tell something false. */
-function toldOf(part: StoredPart): ModelOutput | undefined {
+export function toldOf(part: StoredPart): ModelOutput | undefined {
   const output = isToolUIPart(part) ? part.output : undefined;
   return part.toldToModel ?? (isNote(output) ? asItIs(output) : undefined);
 }
@@ -100,42 +86,4 @@ function asMade(message: StoredMessage): StoredMessage {
     return { ...part, ...changes } as StoredPart;
   };
   return { ...message, parts: message.parts.map(madeOf) };
-}
-
-/**
- * Leaves out what was new in a request that the model has refused: all that followed its last words. Otherwise one file
- * that it cannot read would fail every later turn. After a second refusal in a row, its last answer is the suspect.
- */
-function withoutRefused(chat: readonly (ModelMessage | StoredMessage)[]): (ModelMessage | StoredMessage)[] {
-  const kept: (ModelMessage | StoredMessage)[] = [];
-  let refusals = 0;
-  for (const message of chat.toReversed()) {
-    if (!("parts" in message) || message.role === "system") {
-      kept.push(message);
-      continue;
-    }
-    if (message.refusedByModel) refusals += 1;
-    if (refusals > 0 && message.role === "user") continue;
-    kept.push(refusals === 0 ? message : { ...message, parts: withoutSuspects(message.parts, refusals) });
-    if (message.parts.some(({ type }) => type !== "step-start")) refusals = 0;
-  }
-  return kept.reverse();
-}
-
-/** The calls of tools stay, so that the model knows what they have done. */
-function withoutSuspects(parts: readonly StoredPart[], refusals: number): StoredPart[] {
-  if (refusals > 1) return parts.filter(({ type }) => type !== "text" && type !== "file").map(withoutOutput);
-  const lastWords = parts.findLastIndex(({ type }) => type !== "step-start");
-  const lastStep = parts.findLastIndex(({ type }, at) => type === "step-start" && at < lastWords);
-  return parts.map((part, at) => (at > lastStep && !isHarmless(part) ? withoutOutput(part) : part));
-}
-
-function isHarmless(part: StoredPart): boolean {
-  const told = toldOf(part) ?? asItIs(isToolUIPart(part) ? part.output : null);
-  return told.type !== "content" && JSON.stringify(told).length <= harmlessLengthMax;
-}
-
-function withoutOutput(part: StoredPart): StoredPart {
-  const hasOutput = isToolUIPart(part) && part.state === "output-available" && !part.providerExecuted;
-  return hasOutput ? { ...part, toldToModel: refusedOutput } : part;
 }

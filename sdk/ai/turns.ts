@@ -18,14 +18,16 @@ import type { ProcessRef } from "../values/reference.js";
 import { stopReason } from "./answer.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
+import { withShownError, type ChatHandlerOptions } from "./error-texts.js";
 import type { ChatOut } from "./posts.js";
-import { shownAnswer, type Reader } from "./stored-answer.js";
-import { forPage, type StoredMessage } from "./told.js";
+import { shownAnswer } from "./stored-answer.js";
+import { stopMsMax, type Reader } from "./stored-calls.js";
+import { shownPart, type StoredMessage } from "./told.js";
 
 /** Options for the run that a request starts, if it starts one. */
 export type TurnOptions = Pick<StartOptions, "callback" | "headers" | "labels" | "priority" | "timeout">;
 
-export interface Chat extends Reader {
+export interface Chat extends Reader, ChatHandlerOptions {
   readonly workflow: ProcessRef<UIMessage[], unknown> | string;
   readonly key: string;
   readonly options: TurnOptions;
@@ -33,19 +35,24 @@ export interface Chat extends Reader {
 
 const digits = 4;
 export const turnsMax = 1000;
-/** How long a new message waits for the end of the answer that it has cancelled, and how often it looks at its problem. */
-const stopMsMax = 10_000;
+/** How often a new message looks at the problem of the answer that it has cancelled. */
 const lookMs = 2000;
 
 export async function readChat(chat: Chat): Promise<ChatOut> {
   const last = (await turnsOf(chat)).at(-1);
   if (last === undefined) return { turn: null, messages: [] };
   const value = await messagesOf(chat, await seeTurn(chat.access, last.runId, { signal: chat.signal }));
-  return { turn: last.name, messages: (restore({ value }) as StoredMessage[]).map(forPage) };
+  return { turn: last.name, messages: (restore({ value }) as StoredMessage[]).map((one) => forPage(chat, one)) };
 }
 
 export async function readShown(chat: Chat, turn: Turn): Promise<UIMessage> {
-  return (await shownAnswer(chat, turn)).message;
+  return forPage(chat, (await shownAnswer(chat, turn)).message);
+}
+
+function forPage(chat: Chat, stored: StoredMessage): UIMessage {
+  const message = { ...stored, parts: stored.parts.map((part) => withShownError(shownPart(part), chat)) };
+  delete message.refusedByModel;
+  return message;
 }
 
 export async function findTurn(chat: Chat, name: string): Promise<Turn> {

@@ -40,6 +40,8 @@ export interface Answer {
   readonly calls: readonly Call[];
   /** The provider runs a tool whose result comes with a later call. */
   readonly isDeferred?: true;
+  /** The model has refused the whole chat, and has answered without its suspects. Later calls leave them out too. */
+  readonly lacksSuspects?: true;
   readonly output?: unknown;
   /** Only with `prepareStep`. */
   readonly prepared?: Prepared;

@@ -82,8 +82,8 @@ export async function seeTurn(access: Access, runId: string, options: CallOption
 }
 
 /**
- * The entries of the journal, with references in place of large values. It lacks the first one, which may be a copy of the
- * whole input, and is never the result of a model or a tool.
+ * The entries of the journal, and of the steps whose results the code has not got, with references in place of large values.
+ * It lacks the first one, which may be a copy of the whole input, and is never the result of a model or a tool.
  */
 export async function journalOf(access: Access, { state, run }: Seen, options: CallOptions): Promise<JournalEntry[]> {
   const entries = [...(run?.journal ?? [])];
@@ -92,5 +92,5 @@ export async function journalOf(access: Access, { state, run }: Seen, options: C
   };
   // A run that goes on can drop entries meanwhile.
   await readAll().catch(unless("version_mismatch"));
-  return entries;
+  return [...entries, ...(run?.ended ?? [])];
 }

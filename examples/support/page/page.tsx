@@ -122,6 +122,9 @@ function Welcome() {
 function Message({ role, parts }: UIMessage) {
   return (
     <article class={role} aria-label={role === "user" ? "You" : "Agent"}>
+      {parts.some(({ type }) => type === "data-slct-left-out") && (
+        <p role="note">The model has refused some of the earlier messages, so it has answered without them.</p>
+      )}
       {parts.map((part) => (part.type === "text" ? <p>{part.text}</p> : isToolUIPart(part) && <ToolCall {...part} />))}
     </article>
   );

@@ -1,0 +1,106 @@
+/**
+ * Reads what the journal of a turn has of its tool calls. The stream can lack a result, because a further step publishes it.
+ */
+import type { UIMessageChunk } from "ai";
+import type { Json } from "../../protocol/answers.js";
+import { closedChannelOf, errorOf } from "../../protocol/format.js";
+import { stepNameIn } from "../../protocol/operation.js";
+import type { JournalEntry, Stored } from "../../protocol/run.js";
+import type { Client } from "../client.js";
+import { codingOf, serviceOf, type Access } from "../client/access.js";
+import { journalOf, seeTurn } from "../client/histories.js";
+import { read } from "../values/coding.js";
+import { unless } from "../values/errors.js";
+import { restore } from "../values/json.js";
+import type { Chunks, Turn } from "./chunks.js";
+import { agentSteps } from "./names.js";
+import { plain } from "./plain.js";
+import type { Answer, Call } from "./types.js";
+import { shown } from "./ui.js";
+
+export interface Reader {
+  readonly client: Client;
+  readonly access: Access;
+  readonly signal: AbortSignal;
+}
+
+export interface StoredCall extends Call {
+  /** Those of its branch. */
+  readonly entries: readonly JournalEntry[];
+}
+
+type Result = { readonly value: unknown } | undefined;
+
+/** How long a chat waits for the end of the work that it has cancelled. */
+export const stopMsMax = 10_000;
+/** Errors with these codes do not tell what a tool has done. */
+const interruptions: readonly unknown[] = ["cancelled", "timeout", "worker_died"];
+
+/**
+ * Each call has a branch of its own. The branches follow the step `model`, in the order of its calls.
+ * @param steps by the ID of each wanted call, the operation of that step
+ */
+export async function storedCalls(
+  reader: Reader,
+  journal: readonly JournalEntry[],
+  steps: ReadonlyMap<string, string>,
+): Promise<StoredCall[]> {
+  const found: StoredCall[] = [];
+  for (const step of new Set(steps.values())) {
+    const entry = journal.find(({ op }) => op === step);
+    const { calls = [] } = ((await resultIn(reader, entry))?.value ?? {}) as Partial<Answer>;
+    for (const [at, call] of calls.entries()) {
+      if (steps.get(call.shownId) !== step) continue;
+      const branch = step.replace(/\d+$/, (last) => `${Number(last) + 1 + at}.`);
+      found.push({ ...call, entries: journal.filter(({ op }) => op.startsWith(branch)) });
+    }
+  }
+  return found;
+}
+
+/** The ends of the calls that the stream shows as running, as far as they are certain. */
+export async function storedEnds(reader: Reader, { runId }: Turn, chunks: Chunks): Promise<UIMessageChunk[]> {
+  const { access, signal } = reader;
+  const { running } = chunks;
+  if (running.size === 0) return [];
+  const seen = await seeTurn(access, runId, { signal });
+  const ends: UIMessageChunk[] = [];
+  for (const call of await storedCalls(reader, await journalOf(access, seen, { signal }), running)) {
+    const toolCallId = call.shownId;
+    const output = await outputOf(reader, call, seen.state.UpdatedAt + stopMsMax);
+    const error = call.entries.filter(isOfTool).map(errorOf).at(0);
+    if (output) ends.push({ type: "tool-output-available", toolCallId, output: shown(plain(output.value)) });
+    else if (error && !error.maybeDone && !interruptions.includes(error.code))
+      ends.push({ type: "tool-output-error", toolCallId, errorText: shown(error.message) });
+  }
+  return ends;
+}
+
+/**
+ * A cancelled run does not wait for its activities, so only they have their results then.
+ * @param deadlineMs until then it waits for an activity that still executes
+ */
+export async function outputOf(reader: Reader, { entries }: StoredCall, deadlineMs = 0): Promise<Result> {
+  const { client, access, signal } = reader;
+  const own = entries.find(isOfTool);
+  const child = entries.find((entry) => entry.child !== undefined)?.child;
+  if (own || child === undefined) return resultIn(reader, own);
+  const options = { values: "none", signal } as const;
+  let run = await client.getRun(child, options).catch(unless("not_found", "forbidden"));
+  const wait = Math.floor(Math.min(deadlineMs - serviceOf(access, { signal }).nowMs(), stopMsMax));
+  if (run?.Status === "running" && wait > 0) run = await client.getRun(child, { ...options, until: "ended", wait });
+  return run?.Status === "completed" ? { value: await client.result(child, { signal }) } : undefined;
+}
+
+/** Whether this is the entry of the tool's step, or of the result of its activity. */
+function isOfTool(entry: JournalEntry): boolean {
+  return stepNameIn(entry.is)?.startsWith(agentSteps.tool) ?? closedChannelOf(entry) !== undefined;
+}
+
+/** The result of a step or of an activity. Undefined if it has failed. */
+export async function resultIn({ access, signal }: Reader, entry: JournalEntry | undefined): Promise<Result> {
+  if (entry === undefined || "lost" in entry) return undefined;
+  const whole: unknown = await read(codingOf(access, { signal }), entry as unknown as Json);
+  const stored = (whole as { readonly data?: Stored }).data ?? (whole as Stored);
+  return stored.value === undefined ? undefined : { value: restore(stored) };
+}
