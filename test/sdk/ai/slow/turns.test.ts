@@ -53,7 +53,20 @@ function shop(options?: ChatHandlerOptions) {
   const cluster = createTestCluster({ alwaysReplay: true });
   onTestFinished(() => cluster.close());
   cluster.worker({ workflows: [chat, job], activities, logger });
-  const handler = chatHandler(cluster.client, "chat", options);
+  /** The next write of its client to this run waits for `other`. */
+  let crossing: { readonly id: string; readonly other: () => Promise<unknown> } | undefined;
+  const client = cluster.newClient({
+    async fetch(url, init) {
+      if (crossing && init.method !== "GET" && decodeURIComponent(url).endsWith(crossing.id)) {
+        const { other } = crossing;
+        crossing = undefined;
+        await other();
+      }
+      return cluster.fetch(url, init);
+    },
+  });
+  const beforeWrite = (id: string, other: () => Promise<unknown>) => (crossing = { id, other });
+  const handler = chatHandler(client, "chat", options);
   const fetch = (url: string, init: RequestInit) => handler(new Request(`http://shop${url}`, init), "ada");
   /** A worker that executes a step looks for a cancellation after a while. */
   async function whileTimePasses(work: Promise<unknown>) {
@@ -65,7 +78,7 @@ function shop(options?: ChatHandlerOptions) {
     }
     await done;
   }
-  return { cluster, client: cluster.client, world, job, whileTimePasses, open: () => openPage("ada", { fetch }) };
+  return { cluster, client, world, job, beforeWrite, whileTimePasses, open: () => openPage("ada", { fetch }) };
 }
 
 const endsOn = ({ messages }: Chat) =>
@@ -97,6 +110,24 @@ test("no repair revives a turn that has a successor, and the last turn can be re
   await cluster.untilQuiescent();
   expect(world.executed).toEqual(["mail"]);
 });
+
+test.for(["retry", "message"])(
+  "if a retry and a message cross, and the %s writes last, the old turn stops",
+  async (last) => {
+    const { cluster, client, world, open, beforeWrite, whileTimePasses } = shop();
+    world.refuses = /./;
+    const page = await open();
+    await page.sendMessage({ text: "!pay" });
+    world.refuses = /poison/;
+    const retry = () => client.retry(first);
+    const send = () => page.sendMessage({ text: "Forget it" });
+    if (last === "retry") beforeWrite(first, send);
+    else beforeWrite("chat/ada/0002", retry);
+    await whileTimePasses(last === "retry" ? retry() : send());
+    await whileTimePasses(cluster.client.getRun(first, { until: "ended", wait: "1m" }));
+    expect((await client.getRun(first)).Status).toBe("cancelled");
+  },
+);
 
 test("the activity of an old turn is retried only by force, and numbered runs are no chat", async () => {
   const { cluster, client, job, open } = shop();
