@@ -10,10 +10,10 @@ import type { DefinitionOut } from "../protocol/definitions.js";
 import { SlctError } from "../protocol/errors.js";
 import { isProcessData } from "../protocol/format.js";
 import { isHistoryLink } from "../protocol/history.js";
-import { resultChannel } from "../protocol/frozen/names.js";
+import { namespaceOf, resultChannel, splitId } from "../protocol/frozen/names.js";
 import { isHidden } from "../protocol/large-values.js";
-import { carriesMessages, ownerOf, typeOf } from "../protocol/names.js";
-import { isEnvelope, taskOf } from "../protocol/run.js";
+import { carriesMessages, ownerOf, scheduleName, typeOf } from "../protocol/names.js";
+import { isEnvelope, taskOf, type StoredData } from "../protocol/run.js";
 import { selectsOf, type Command } from "../select/command.js";
 import type { CaseSpec, Raw } from "../select/types.js";
 import { local, type Exchange } from "./exchange.js";
@@ -22,20 +22,23 @@ import { local, type Exchange } from "./exchange.js";
 interface Delivery {
   readonly id: string;
   readonly json: Raw | undefined;
-  readonly kind: "start" | "message";
+  /** A client closes a promise with a `settlement`. A `plan` of a schedule has the input of its runs. */
+  readonly kind: "start" | "message" | "settlement" | "plan";
 }
 
 const decoder = new TextDecoder();
 
 /** @throws SlctError `bad_request` with the reason `codec_required` */
 export async function refusePlainValues({ api }: Exchange, command: Command): Promise<void> {
+  // The rule also holds for a token that may not read the definition.
+  const node = api.unguardedNode ?? api.node;
   const byType = new Map<string, readonly DefinitionOut[]>();
   for (const delivery of deliveriesOf(command)) {
     const type = typeOf(delivery.id);
-    // The rule also holds for a token that may not read the definition.
-    const definitions = byType.get(type) ?? (await definitionsOf(api.unguardedNode ?? api.node, type));
+    const definitions = byType.get(type) ?? (await definitionsOf(node, type));
     byType.set(type, definitions);
-    const refusing = definitions.some(({ RequireCodec }) => RequireCodec) && refusingOne(definitions, delivery);
+    if (!definitions.some(({ RequireCodec }) => RequireCodec)) continue;
+    const refusing = await refusingOne(node, definitions, delivery);
     if (refusing) throw new SlctError("bad_request", codecRequiredText(refusing), { reason: "codec_required" });
   }
 }
@@ -46,7 +49,7 @@ async function definitionsOf(node: Node, type: string): Promise<readonly Definit
 
 function deliveriesOf(command: Command): Delivery[] {
   if (command.kind === "select") return sendsIn(command.cases);
-  if (command.kind === "close") return closeOf(command);
+  if (command.kind === "close") return closeOf(command).map((one) => ({ ...one, kind: "settlement" }));
   if (command.kind !== "put" && command.kind !== "patch") return [];
   const { spawn = [], close = [] } = command;
   const created = command.kind === "put" && command.lock === undefined ? [command, ...spawn] : spawn;
@@ -70,26 +73,60 @@ function closeOf({ chan, value }: { readonly chan: string; readonly value?: Raw 
 
 function messageTo(chan: string | null | undefined, json: Raw | undefined): Delivery[] {
   const id = carriesMessages(chan) ? ownerOf(String(chan)) : undefined;
-  return id === undefined ? [] : [{ id, json, kind: "message" }];
+  if (id === undefined) return [];
+  return splitId(id).id.startsWith(`${scheduleName}/`) ? planIn(id, json) : [{ id, json, kind: "message" }];
+}
+
+/** The scheduler encodes the input when it starts a run, which is too late. */
+function planIn(schedule: string, json: Raw | undefined): Delivery[] {
+  const name = planOf(parsed(json))?.process?.name;
+  return typeof name === "string" ? [{ id: `${namespaceOf(schedule)}${name}/`, json, kind: "plan" }] : [];
+}
+
+function planOf(
+  message: unknown,
+): { readonly process?: { readonly name?: unknown }; readonly input?: unknown } | undefined {
+  return (message as { readonly input?: object } | null | undefined)?.input;
 }
 
 /** The highest version of a workflow counts. Undefined if that accepts the delivery. */
-function refusingOne(definitions: readonly DefinitionOut[], { json, kind }: Delivery): DefinitionOut | undefined {
+async function refusingOne(
+  node: Node,
+  definitions: readonly DefinitionOut[],
+  { id, json, kind }: Delivery,
+): Promise<DefinitionOut | undefined> {
   const given = parsed(json);
-  if (isEnvelope(given)) return undefined;
-  const run = kind === "start" && isProcessData(given) && !("result" in given) ? given : undefined;
-  const task = run && taskOf(run);
-  const definition = newestOf(definitions, task?.activity);
-  const value = kind === "start" ? (task ?? run)?.input : valueIn(given);
-  return definition?.RequireCodec && isPlain(value) ? definition : undefined;
+  if (isEnvelope(given) || !isPlain(valueIn(given, kind))) return undefined;
+  if (kind === "plan" || definitions.every(({ Activity }) => Activity === undefined))
+    return requiring(newestOf(definitions, undefined));
+  const data = kind === "start" ? given : parsed((await node.state(id, local)).record?.data);
+  // A codec hides which activity of its queue a task has.
+  if (isEnvelope(data)) return definitions.every(requiring) ? definitions[0] : undefined;
+  const run = runIn(data);
+  return requiring(newestOf(definitions, run && taskOf(run)?.activity));
 }
 
-/** Undefined if it has no value, like a rejection. A node writes those too, when it terminates an object. */
-function valueIn(message: unknown): unknown {
-  if (typeof message !== "object" || message === null) return message;
-  if ("value" in message) return message.value;
-  if ("handler" in message) return (message as { readonly input?: unknown }).input;
-  return "error" in message ? undefined : message;
+function requiring(definition: DefinitionOut | undefined): DefinitionOut | undefined {
+  return definition?.RequireCodec ? definition : undefined;
+}
+
+function runIn(data: unknown): StoredData | undefined {
+  return isProcessData(data) && !("result" in data) ? data : undefined;
+}
+
+/** Undefined if it has nothing of the user. Workers and nodes reject promises too, for example when an object ends. */
+function valueIn(given: unknown, kind: Delivery["kind"]): unknown {
+  if (kind === "plan") return planOf(given)?.input ?? undefined;
+  if (kind === "start") {
+    const run = runIn(given);
+    return run && (taskOf(run) ?? run).input;
+  }
+  if (typeof given !== "object" || given === null) return given;
+  if ("value" in given) return given.value;
+  if ("handler" in given) return (given as { readonly input?: unknown }).input;
+  if (!("error" in given)) return given;
+  // An encoded error is in its own details.
+  return kind === "settlement" ? ((given.error as { readonly details?: unknown } | null)?.details ?? given) : undefined;
 }
 
 /** A host starts the run of a batch with a list of encoded values. */

@@ -24,7 +24,7 @@ import { keysOfEntry, keysOfRecord } from "./values/scan.js";
 
 export interface Removal extends Search {
   readonly clusterId: string;
-  /** Removes also the only backup at the URL, and the values of a cluster that nobody has restored. */
+  /** Removes also the backup and the values of a cluster that nobody has restored. */
   readonly isForced: boolean;
   /** Further stores that may have values of the cluster, besides the one that its backup names. */
   readonly valuesTo: readonly (string | undefined)[];
@@ -84,6 +84,11 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
       `${folder.url} is the only backup at this URL. Restore it, and start the new cluster with this --backup-to. ` +
         `If you do not need its data, or the new cluster backs up elsewhere, add --force`,
     );
+  if (newest !== undefined && !isForced && !(await hasHeir(folder, backups)))
+    throw new BackupError(
+      `no other backup at this URL was restored from cluster ${clusterId}, so ${folder.url} may have the only copy of its runs. ` +
+        `Check that the new cluster has them. If it has, or you do not need them, add --force`,
+    );
   const hasValues = places.length > 0 || (await listCopies(folder).next()).done !== true;
   const others = await surveyAll(hasValues ? backups : []);
   if (!isForced) await checkCopies(folder, others);
@@ -92,6 +97,17 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   for (const place of places) await deleteValues(place, { removal, mark, others, isUsed }, removed);
   for (const place of isUsed ? [] : stores) await place.delete(`${clusterId}/${anchorName}`, { signal });
   return removed;
+}
+
+/** Whether one of these backups is of a cluster that was restored from `folder`. A node that has started empty has none. */
+async function hasHeir(folder: BackupFolder, backups: readonly Found[]): Promise<boolean> {
+  const own = ownerText({ clusterId: folder.clusterId ?? "", mark: folder.mark ?? "" });
+  for (const { folder: other } of backups) {
+    const newest = (await other.snapshots()).at(-1);
+    const settings = newest && (await settingsOf(other, newest).catch(ignoreBackupError));
+    if (settings && ancestorsOf(settings).includes(own)) return true;
+  }
+  return false;
 }
 
 /** The store of the backup and those of the values, each once. */
@@ -220,7 +236,7 @@ async function deleteValues(
     const owner = ownerAt(name);
     if (owner === undefined) return;
     const key = keyAt(name);
-    const reason = reasonToKeep(owner, judged) ?? (key && reasonOfNeed(owner, idOf(key), taken));
+    const reason = reasonToKeep(owner, judged) ?? (key && reasonOfNeed(owner, key, taken));
     if (reason === undefined) await place.delete(name, { signal });
     if (key === undefined) return;
     if (reason === undefined) removed.values++;
@@ -240,8 +256,11 @@ function reasonToKeep(owner: Owner, { removal, mark, others, isUsed }: Judged): 
 }
 
 /** @param taken the values that each other cluster has taken over in the same store */
-function reasonOfNeed(owner: Owner, id: number, taken: ReadonlyMap<Survey, ReadonlySet<number>>): string | undefined {
+function reasonOfNeed(owner: Owner, key: Key, taken: ReadonlyMap<Survey, ReadonlySet<number>>): string | undefined {
+  const id = idOf(key);
   for (const [other, ids] of taken) {
+    // The cluster that has made a value reads it in its own folder.
+    if (ownerText(makerOf(key)) === ownerText(other.owner)) continue;
     // A restore gives the new cluster its values. A cluster that 0.4.0 has restored reads them here until it has taken them.
     const hasOwn = ids.has(id) || (ancestorsOf(other.settings).includes(ownerText(owner)) && !other.lacking.has(id));
     if (other.named.has(id) && !hasOwn)

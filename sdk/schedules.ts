@@ -7,7 +7,10 @@ import type { StateOut, Status } from "../protocol/answers.js";
 import { queuedName } from "../protocol/internal.js";
 import { scheduleName } from "../protocol/names.js";
 import { timeInKey } from "../protocol/schedule-keys.js";
+import { isEnvelope } from "../protocol/run.js";
 import type { Client } from "./client.js";
+import { accessOf } from "./client/access.js";
+import { decode } from "./values/codec.js";
 import type { OwnContext } from "./process/instance.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
@@ -82,6 +85,7 @@ export function schedules(client: Client): Schedules {
     pause: async (name) => void (await ask(client, name, "pause")),
     resume: async (name) => void (await ask(client, name, "resume")),
     async trigger(name, { at } = {}) {
+      await checkReadable(client, name);
       const id = at === undefined ? ask<string | null>(client, name, "trigger") : repeat(client, name, at);
       return (await id) ?? undefined;
     },
@@ -119,6 +123,12 @@ async function repeat(client: Client, name: string, at: number | string | Date):
   );
 }
 
+/** A trigger whose answer the client cannot decode would seem to fail, although it has started its run. */
+async function checkReadable(client: Client, name: string): Promise<void> {
+  const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
+  if (isEnvelope(state?.Data)) await decode(accessOf(client)?.codecs ?? [], state.Data);
+}
+
 /** Earlier releases could cancel or terminate a schedule. Its object then refuses all messages, until it is deleted. */
 async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<void> {
   try {
@@ -153,6 +163,9 @@ async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Re
   try {
     return await client.result<T>(id, { wait: answerWait });
   } catch (error) {
+    // Only a trigger has a result. The other calls have succeeded, even if this client lacks the codec of the worker.
+    const isUnread = isSlctError(error, "bad_answer") && verb !== "trigger";
+    if (isUnread && (await client.getRun(id, { values: "none" })).Status === "completed") return undefined as T;
     // The message has created the object.
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;

@@ -12,7 +12,7 @@ import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "..
 import { intercept } from "../values/intercept.js";
 import { labelOf } from "../../protocol/operation.js";
 import { unknownHandlerText } from "../../protocol/pauses.js";
-import { inboxChannel, messageName } from "../../protocol/names.js";
+import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
 import { checkProcessName, processId, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
@@ -23,6 +23,7 @@ import { process, type MigrationValues, type ProcessDefinition } from "../proces
 import { promiseId, secret, unlessClosed } from "../process/effects.js";
 import { extended, type OwnContext } from "../process/instance.js";
 import { objectKinds } from "../process/options.js";
+import { takeKeysOfMessage } from "../process/message-keys.js";
 import { wrapping } from "../process/wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
@@ -60,6 +61,11 @@ export interface ObjectOptions<State> {
   readonly migrate?: (old: { readonly version: string; readonly state: Json }) => State;
   /** The nodes refuse a message that no codec has encoded. The codec must have `covers: "all"`. Default false. */
   readonly requireCodec?: boolean;
+  /**
+   * With `id`, the idempotency keys of a handler follow from the `id` of its message. So a message that is sent again, as
+   * after a restore, has the same keys in any order. Default `random`.
+   */
+  readonly idempotencyKeys?: "random" | "id";
 }
 
 interface Message {
@@ -101,10 +107,11 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   checkProcessName(name);
   const { version: given, migrate, requireCodec = false } = settings;
   const warnings = warningsAbout(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
+  const hasKeysOfId = settings.idempotencyKeys === "id";
   const live = wrapping(Object.values(handlers), (p: ProcessContext): Promise<never> =>
     closing(
       p,
-      p.loop<State, never>(initial(p.info.key), (state, inner) => receive(inner, state, handlers)),
+      p.loop<State, never>(initial(p.info.key), (state, inner) => receive(inner, state, { handlers, hasKeysOfId })),
     ),
   );
   const ownOptions = { version: given, migrate: migrationOf(migrate), requireCodec };
@@ -187,11 +194,16 @@ async function closing<T>(p: ProcessContext, loop: Promise<T>): Promise<T> {
   }
 }
 
+interface Receiver<State> {
+  readonly handlers: { readonly [name: string]: ObjectHandler<State> };
+  readonly hasKeysOfId: boolean;
+}
+
 /** Handles one message. Returns the new state of the object. */
 async function receive<State>(
   p: LoopContext,
   state: State,
-  handlers: { readonly [name: string]: ObjectHandler<State> },
+  { handlers, hasKeysOfId }: Receiver<State>,
 ): Promise<State> {
   const { instance, leaveLoop, accept } = p as OwnContext;
   // An error of a thread that nobody awaits fails the message, not the object. So does a refusal by the service.
@@ -203,6 +215,7 @@ async function receive<State>(
   const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
   // A replay has those that were stored, with the changes of interceptors.
   if (!instance.run.isReplay) instance.setHeaders(message.headers);
+  if (hasKeysOfId) takeKeysOfMessage(instance, ownerOf(reply) ?? reply);
   instance.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {

@@ -187,7 +187,8 @@ function windows<Event>(name: string, target: Target, limits: Rule): Windows<Eve
       cancel: "ignore",
     });
   };
-  const definition = process<null, void>(name, { version: 1, keep: "result" }, run);
+  const { requireCodec = false } = target as Target & { readonly requireCodec?: boolean };
+  const definition = process<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
   return {
     ...definition,
     add: async (client, key, event, options) => {

@@ -37,6 +37,7 @@ import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./c
 import type { AnyProcess } from "./definition.js";
 import type { Instance } from "./instance.js";
 import { deadlockWarning } from "./limits.js";
+import { keySourceOf, type KeySource } from "./message-keys.js";
 import { spawnKinds } from "./options.js";
 import { childKey, childKeySeed, inRound, Random } from "../../protocol/random.js";
 import { awaitable } from "./waiting.js";
@@ -64,8 +65,10 @@ function begin<Input, Output>(
   const is = labelOf({ kind: "spawn", name: process.name });
   // A rewind notes the keys of a task without knowing whether the code gives its own.
   const ownKeys = "activity" in process ? keys : undefined;
+  const { messageSeed } = instance;
+  const derivedKeys = ({ data, op }: KeySource) => childKeySeed(data.seed, keyName(data, { op, is }), retried?.keys);
   const keysOf = (op: string) =>
-    ownKeys ?? childKeys?.[op]?.seed ?? keys ?? childKeySeed(seed, keyName(run.data, { op, is }), retried?.keys);
+    ownKeys ?? childKeys?.[op]?.seed ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.

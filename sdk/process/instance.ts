@@ -137,6 +137,8 @@ export class Instance {
   onError: ((error: unknown) => void) | undefined;
   /** IDs of the objects that wait for what this one does now, and its own. Only objects set it. */
   callers: readonly string[] | undefined;
+  /** Of an object: see message-keys.ts. */
+  messageSeed: string | undefined;
   /** For each select that has taken a request without an answer so far: the function that tells its caller so. */
   readonly unanswered = new Map<string, (hasThrown: boolean) => void>();
   remote: RemoteCode | undefined;

@@ -10,6 +10,7 @@ import type { NotedStepOptions, RetryPolicy, ScopeOptions, SpawnOptions, StepOpt
 
 const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));
 const keep = oneOf("timeline", "result");
+const idempotencyKeys = oneOf("random", "id");
 const schema = kind("a Standard Schema", (value) => "~standard" in Object(value));
 
 /** Only a host gives it: `Defaults` in limits.ts. */
@@ -38,7 +39,7 @@ export const limitOptionKinds = {
   },
 };
 
-export const objectKinds = { version, migrate: callable, requireCodec: flag };
+export const objectKinds = { version, migrate: callable, requireCodec: flag, idempotencyKeys };
 export const processKinds = {
   version,
   migrate: either(flag, callable),
@@ -46,7 +47,7 @@ export const processKinds = {
   timeout: timeLimit,
   priority: whole,
   keep,
-  idempotencyKeys: oneOf("random", "id"),
+  idempotencyKeys,
   requireCodec: flag,
 };
 

@@ -25,6 +25,8 @@ export interface Settings extends Origin {
   readonly interceptors: readonly Interceptor[];
   /** Code may break its run while no worker looks at it. */
   readonly onBroken?: (error: SlctError) => void;
+  /** That of the client of the worker. */
+  readonly namespace?: string | undefined;
   /** For steps of the SDK. A program without endpoints cannot ask. */
   readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
   /** For schedules, and absent in the same programs: the open runs with this prefix that somebody has repaired. */

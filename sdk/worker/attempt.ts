@@ -30,6 +30,7 @@ import type { Subject } from "./logger.js";
 import type { Publish } from "./publishing.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
+import { keySourceOf } from "../process/message-keys.js";
 import { idempotencyKey } from "../../protocol/attempts.js";
 
 export interface StepEnd {
@@ -101,7 +102,8 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     }
   };
   try {
-    const key = idempotencyKey(runner.run.data, step);
+    const { data, op } = keySourceOf(runner.instance, step.op);
+    const key = idempotencyKey(data, { op, is: step.is });
     if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
     if (step.aborted) controller.abort(step.aborted);
     const retryAfter = (pause: Duration) => void (next = { After: durationMs(pause) });

@@ -92,6 +92,7 @@ export async function settingsFor(
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     hasOneCommit: client === undefined,
     hasTimely: await hasTimely(state, holder),
+    namespace: client?.namespace,
     hasState: client?.hasState.bind(client),
     repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
     firstSteps: runtime.experience.firstStepsOf(found.process),

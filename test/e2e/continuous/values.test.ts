@@ -141,6 +141,15 @@ test("a restore replaces a killed one, and the new cluster has the value, the ti
   await waitFor("the takeover", () => readdirSync(at("new/large-values")).length === 0);
 });
 
+test("a backup from which no other one was restored is not removed", async () => {
+  await kill();
+  const { code, err } = await run("backup", "remove", url, "--from-cluster", "new", ...withKey);
+  expect([code, err]).toEqual([
+    65,
+    expect.stringContaining("no other backup at this URL was restored from cluster new"),
+  ]);
+});
+
 test("the backup of the dead cluster is removed, and the new one is whole without it", async () => {
   expect(await run("backup", "remove", url, "--from-cluster", "old", ...withKey)).toMatchObject({ code: 0, err: "" });
   expect(existsSync(at("backup/old"))).toBe(false);

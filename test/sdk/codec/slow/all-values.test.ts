@@ -223,6 +223,11 @@ describe("a definition with requireCodec", () => {
   );
   const vault = object("vault", options, { initial: () => null, handlers: { put: (_, one: string) => one } });
   const task = activity<string, string>("jobs", "strict", { requireCodec: true });
+  const rows = batch(
+    "rows",
+    workflow("write", options, (_, events: string[]) => Promise.resolve(events)),
+    { maxSize: 2, maxWait: "1s" },
+  );
   const refused: Record<string, (client: Client) => Promise<unknown>> = {
     "a start": (client) => client.start(strict, secret),
     "a large start": (client) => client.start("strict", large),
@@ -231,10 +236,13 @@ describe("a definition with requireCodec", () => {
     "a message": (client) => client.start(vault.of("a").put, secret),
     "a task": (client) => client.start(task, secret),
     "a promise": (client) => client.resolve(`strict/1/p/1/${"0".repeat(32)}`, secret),
+    "a rejection": (client) => client.reject(`strict/1/p/1/${"0".repeat(32)}`, new Error(secret)),
+    "an event of a batch": (client) => rows.add(client, "a", secret),
+    "a schedule": (client) => schedules(client).set("nightly", strict, secret, { every: "1h" }),
   };
 
   test.for(Object.entries(refused))("refuses %s without a codec", async ([, call]) => {
-    quietWorker({ workflows: [strict, ...vault.workflows], activities: [implement(task, (one) => one)], codec });
+    quietWorker({ workflows: [strict, rows, ...vault.workflows], activities: [implement(task, (one) => one)], codec });
     const client = cluster.newClient({ codec });
     const run = await client.start(strict, secret, { id: "1" });
     await cluster.untilQuiescent();
@@ -246,5 +254,27 @@ describe("a definition with requireCodec", () => {
     expect([(await client.listRuns()).Runs.map(({ ID }) => ID), uploads]).toEqual([["strict/1"], []]);
     await run.tell("go", "encoded");
     expect(await cluster.complete(run.result())).toEqual([secret, "encoded"]);
+  });
+
+  test("refuses the plain result of a pending activity, and takes the encoded one", async () => {
+    let token = "";
+    quietWorker({ activities: [implement(task, (_, call) => ((token = call.token), call.pending()))], codec });
+    const client = cluster.newClient({ codec });
+    const run = await client.start(task, secret);
+    await cluster.untilQuiescent();
+    await expect(cluster.client.resolve(token, secret)).rejects.toMatchObject({
+      details: { reason: "codec_required" },
+    });
+    await client.reject(token, new Failure(secret));
+    await expect(cluster.complete(run.result())).rejects.toThrow(secret);
+  });
+
+  test("a client without the codec can pause a schedule, and its trigger starts no run", async () => {
+    quietWorker({ workflows: [strict, ...scheduler.workflows], codec });
+    await cluster.complete(schedules(cluster.newClient({ codec })).set("nightly", strict, secret, { every: "1h" }));
+    await cluster.complete(schedules(cluster.client).pause("nightly"));
+    await expect(schedules(cluster.client).trigger("nightly")).rejects.toMatchObject({ code: "bad_answer" });
+    await cluster.untilQuiescent();
+    expect((await cluster.client.listRuns({ type: "strict" })).Runs).toEqual([]);
   });
 });
