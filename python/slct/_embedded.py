@@ -21,8 +21,10 @@ from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
 from ._client import AsyncClient, BaseClient, Client
+from ._codec import Codec
 from ._command import find_installed
 from ._errors import SlctError
+from ._interceptors import Interceptor
 from ._request import Duration
 from ._settings import Address
 
@@ -63,7 +65,7 @@ def embed(
     Raises SlctError: `bad_request` for a wrong option or folder, and `unreachable` if Node.js or the npm package is
     missing, or the node cannot start.
     """
-    for name in options.keys() & {"client", "namespace", "retry_for"}:
+    for name in options.keys() & {"client", "namespace", "retry_for", "interceptors", "codec"}:
         raise SlctError("bad_request", f"{name} is not an option of a node. Give a client's options to node.client()")
     named = {re.sub("_(.)", lambda found: found[1].upper(), name): value for name, value in options.items()}
     given = {name: value for name, value in named.items() if value is not None}
@@ -119,13 +121,29 @@ class Embedded:
         """The token for other clients. It has all rights."""
         return str(self._token)
 
-    def client(self, *, namespace: str | None = None, retry_for: Duration = 30) -> Client:
+    def client(
+        self,
+        *,
+        namespace: str | None = None,
+        retry_for: Duration = 30,
+        interceptors: Sequence[Interceptor] = (),
+        codec: Codec | Sequence[Codec] | None = None,
+    ) -> Client:
         """A client that follows the node through restarts. The arguments are those of `Client`."""
-        return self._following(Client(self._first, token=self._token, namespace=namespace, retry_for=retry_for))
+        return self._connect(Client, namespace=namespace, retry_for=retry_for, interceptors=interceptors, codec=codec)
 
-    def async_client(self, *, namespace: str | None = None, retry_for: Duration = 30) -> AsyncClient:
+    def async_client(
+        self,
+        *,
+        namespace: str | None = None,
+        retry_for: Duration = 30,
+        interceptors: Sequence[Interceptor] = (),
+        codec: Codec | Sequence[Codec] | None = None,
+    ) -> AsyncClient:
         """`client` for asyncio."""
-        return self._following(AsyncClient(self._first, token=self._token, namespace=namespace, retry_for=retry_for))
+        return self._connect(
+            AsyncClient, namespace=namespace, retry_for=retry_for, interceptors=interceptors, codec=codec
+        )
 
     def close(self) -> None:
         """Stops the node in order, unless another program uses it. In a child of `fork` it does nothing."""
@@ -141,7 +159,8 @@ class Embedded:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _following(self, client: C) -> C:
+    def _connect(self, kind: type[C], **options: Any) -> C:
+        client = kind(self._first, token=self._token, **options)
         client._transport.settings = replace(client._transport.settings, embedded={self._first: self._locate})
         return client
 

@@ -1,6 +1,7 @@
 """`slct.embed`. Its name keeps this file out of other runs, and python-embedded.test.ts runs it."""
 
 import asyncio
+import inspect
 import json
 import os
 import re
@@ -98,6 +99,17 @@ def test_clients_and_workers_follow_a_killed_node_to_another_port(project):
 
         assert asyncio.run(start()) == 6
     assert '"event":"stopped"' in (project / ".slct-data/node.log").read_text()
+
+
+def test_a_client_takes_the_options_of_any_client(project):
+    for make in (slct.Embedded.client, slct.Embedded.async_client):
+        lacking = inspect.signature(slct.Client.__init__).parameters.keys() - inspect.signature(make).parameters.keys()
+        assert lacking == {"endpoints", "token", "verify"}
+    written = []
+    codec = slct.Codec("noting", lambda data: written.append(data) or data, bytes)
+    with slct.embed() as node:
+        node.client(codec=codec).start(twice, 4711)
+    assert b"4711" in b"".join(written)
 
 
 def test_a_killed_command_is_started_again(project):
