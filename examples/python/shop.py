@@ -14,7 +14,7 @@ from fastapi.responses import JSONResponse, StreamingResponse
 from pydantic import BaseModel
 
 import slct
-from slct.openai import Durable, as_failures
+from slct.openai import Durable, approval_inbox, as_failures
 
 pool = Pool("shop.db")
 model = os.environ.get("MODEL") or Clerk()
@@ -52,8 +52,9 @@ async def refund(order_id: int) -> str:
     order = await read_order(order_id)
     if order is None or order.refunded_by:
         return f"Order {order_id} has nothing to refund."
-    slct.set_vars(to_approve=order)
-    first = await slct.select(ok=slct.inbox("approve", Approval), late=slct.after(timedelta(days=3)))
+    inbox = await approval_inbox("refund", order)
+    slct.set_vars(to_approve={"inbox": inbox, "order": order})
+    first = await slct.select(ok=slct.inbox(inbox, Approval), late=slct.after(timedelta(days=3)))
     slct.set_vars(to_approve=None)
     if first.tag == "late":
         return "Nobody has approved the refund."
@@ -63,7 +64,7 @@ async def refund(order_id: int) -> str:
 
 @slct.workflow(version=1)
 async def ticket(question: Question) -> str:
-    # One refund at a time, so that an approval is for the order that the variable shows.
+    # One refund at a time, because the variable shows only one.
     settings = ModelSettings(parallel_tool_calls=False)
     agent = Agent("support", instructions="Be brief.", model=Durable(model), model_settings=settings, tools=[refund])
     with as_failures():
@@ -81,9 +82,10 @@ async def start(id: str, question: Question) -> dict[str, str]:
     return {"run": (await client.start(ticket, question, id=id)).id}
 
 
-@app.post("/tickets/{id}/approve", status_code=204)
-async def approve(id: str, approval: Approval) -> None:
-    await client.run(f"ticket/{id}").tell("approve", approval)
+@app.post("/tickets/{id}/{inbox}", status_code=204)
+async def approve(id: str, inbox: str, approval: Approval) -> None:
+    """The caller names the inbox that it has seen, so an old page approves no other refund."""
+    await client.run(f"ticket/{id}").tell(inbox, approval)
 
 
 @app.get("/tickets/{id}")

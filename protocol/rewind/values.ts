@@ -7,7 +7,7 @@
 import type { ResultOut } from "../answers.js";
 import { replyKeyIn } from "../ask.js";
 import { closedChannelOf, readAs } from "../format.js";
-import { isPrivateTo, isPromiseOf, questionStep } from "../names.js";
+import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../names.js";
 import { caseOps, parseLabel, stepNameIn } from "../operation.js";
 import { childKey } from "../random.js";
 import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../run.js";
@@ -70,9 +70,13 @@ export function valuesIn(
   );
   const accepted = new Set(all.flatMap(({ op, answer }) => (answer && !answer.error ? op : [])));
   const questions = new Set(all.filter(isQuestion).map(({ op }) => op));
+  const firstCalls = all.findIndex(hasToolCalls);
+  const afterCalls = new Set(firstCalls < 0 ? [] : all.slice(firstCalls).map(({ op }) => op));
   const returns = ({ Select, Chan, Data }: ResultOut): boolean => {
     // A decision counts once. An agent that asks again needs a new one.
     if (questions.has(firstOpOfBranch(Select))) return false;
+    // An agent in Python waits at inboxes of its program. The model may now ask for other calls.
+    if (afterCalls.has(Select) && String(Chan).startsWith(`${inboxPrefix(id)}approve`)) return false;
     if (fed.has(Chan) || children.has(letterOf(Data).from ?? "")) return false;
     // Only the run and those that it has started know a private channel.
     if (isPrivateTo(id, String(Chan))) return children.size === 0;
@@ -90,6 +94,13 @@ export function valuesIn(
 /** Whether an agent has asked for an approval in this step. */
 export function isQuestion({ is }: JournalEntry): boolean {
   return stepNameIn(is)?.startsWith(questionStep) ?? false;
+}
+
+/** Whether this is an answer in which the model of an agent in Python calls a tool. */
+export function hasToolCalls(entry: JournalEntry): boolean {
+  const answer = readAs(entry, "step")?.result?.value as { readonly response?: { readonly output?: unknown } } | null;
+  const output = answer?.response?.output;
+  return Array.isArray(output) && output.some((item: { readonly call_id?: unknown } | null) => item?.call_id);
 }
 
 /** Each tool call of an agent has a branch of its own, which begins with its question and then waits only for the decision. */

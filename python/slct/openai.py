@@ -6,6 +6,7 @@ It needs the package `openai-agents`, so `import slct` does not import it.
 # Without that package, its classes are `Any`.
 # mypy: disable-error-code="import-not-found", allow-subclassing-any
 
+import secrets
 import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import aclosing, contextmanager, nullcontext, suppress
@@ -25,13 +26,14 @@ from openai.types import responses
 from ._errors import Failure, SlctError
 from ._request import Duration
 from ._workflows import agent_tracing, chat_streams
-from ._workflows.execution import current
+from ._workflows.call_ids import CallIds, with_given_ids
+from ._workflows.execution import branch_for, current
 from ._workflows.step_context import current_step
 from ._workflows.step_definitions import Retry
 from ._workflows.steps import step
 from ._workflows.wire import Wire
 
-__all__ = ["Durable", "as_failures"]
+__all__ = ["Durable", "approval_inbox", "as_failures"]
 
 # In seconds.
 RETRY_AFTER_MAX = 3600
@@ -71,7 +73,9 @@ class Durable(agents.Model):
             raise TypeError(f"Durable takes a Model of the Agents SDK, or the name of one: {type(model).__name__}")
         self._model = model
         self._stream = stream
-        self._step = step(self._attempt, name=name, retry=retry, timeout=timeout)
+        self._as_step = step(name=name, retry=retry, timeout=timeout)
+        # A wrong policy raises here, and not at the first call.
+        self._as_step(self._attempt)
         # The program may have set another provider since the import.
         agent_tracing.install()
 
@@ -99,7 +103,20 @@ class Durable(agents.Model):
         return agents.MultiProvider().get_model(self._model) if isinstance(self._model, str) else self._model
 
     async def _ask(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> responses.Response:
-        stored = await self._step(agent_tracing.position(), args, kwargs)
+        ids = CallIds(branch_for("Durable"))
+
+        # The IDs are no argument, because a replay compares the arguments of a step.
+        async def attempt(position: agent_tracing.Position, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Wire:
+            if "input" in kwargs:
+                kwargs = kwargs | {"input": with_given_ids(kwargs["input"])}
+            elif len(args) > 1:
+                args = (args[0], with_given_ids(args[1]), *args[2:])
+            written = await self._attempt(position, args, kwargs)
+            written["response"]["output"] = ids.make_unique(written["response"]["output"])
+            return written
+
+        stored = await self._as_step(attempt)(agent_tracing.position(), args, kwargs)
+        ids.note(stored["response"]["output"])
         # As in OpenAI's client, nothing is validated: other providers omit fields, and add their own.
         response = responses.Response.model_construct(**stored["response"])
         response._request_id = stored.get("request_id")
@@ -138,6 +155,20 @@ class Durable(agents.Model):
             for _, text in _texts_of(item):
                 await attempt.publish(self._stream, text)
         return answer
+
+
+async def approval_inbox(tool: str | None, input: object) -> str:
+    """Returns the name of a new inbox, for the decision about one tool call. Receive from it once.
+
+    The step `question` stores the name with `tool` and `input`. The name is random, so no late or repeated decision
+    reaches another call, even after a retry, a reset or a fork.
+    """
+    return str((await _question(tool, input))["inbox"])
+
+
+@step(name="question")
+async def _question(tool: str | None, input: object) -> Wire:
+    return {"inbox": f"approve-{secrets.token_hex(8)}", "tool": tool, "input": input}
 
 
 @contextmanager

@@ -27,7 +27,7 @@ from openai import AsyncOpenAI
 from pydantic import BaseModel
 
 from scripted_agents import Scripted, call, look_up, note, refund, support, text
-from slct.openai import Durable, as_failures
+from slct.openai import Durable, approval_inbox, as_failures
 
 QUICK = slct.Retry(attempts=3, first=0.01)
 
@@ -161,7 +161,8 @@ def test_the_agent_of_the_manual(page, work, provider):
     provider.script += [[delta("Hm")], [completed(call("refund", order=7))], [delta("Done"), completed(text("Done"))]]
     work(page["support"])
     run = work.client.start(page["support"], "Please refund order 7")
-    run.tell("approve", "finance")
+    [inbox] = wait_for(lambda: run.get().vars)
+    run.tell(inbox, "finance")
     assert page["answer_of"](run) == run.result() == "Done"
     assert provider.requests[2]["input"][-1]["output"] == "order 7 is refunded, approved by finance"
 
@@ -360,8 +361,70 @@ def test_needs_approval(start, page, approves, output):
         return await page["run_with_approvals"](agent_with(pay), "Hello")
 
     wait_until_asked(run := start(code))
-    run.tell("approve", approves)
+    run.tell(run.get().vars["asks"]["inbox"], approves)
     assert run.result(timeout=PATIENCE) == output
+
+
+class Repeating(Scripted):
+    """Each of its calls has the same ID. It asks for the next amount until it has `count` outputs."""
+
+    def __init__(self, amounts, count):
+        self.amounts, self.count, self.seen_ids = list(amounts), count, set()
+
+    async def get_response(self, system_instructions, input, *_, **__):
+        self.seen_ids |= {item["call_id"] for item in input if "call_id" in item}
+        if sum(item.get("type") == "function_call_output" for item in input) == self.count:
+            return await Scripted().get_response(None, input)
+        return await Scripted(call("pay", amount=self.amounts.pop(0))).get_response(None, [])
+
+
+@pytest.mark.parametrize("repair", ["none", "reset", "fork", "loop"])
+@pytest.mark.parametrize("naming", ["new", "by call", "fixed"])
+def test_a_decision_approves_no_other_call(start, naming, repair):
+    paid, model = [], Repeating([5, 5000], 2 if repair == "none" else 1)
+
+    @function_tool(needs_approval=True)
+    @slct.step
+    async def pay(amount: int) -> str:
+        paid.append(amount)
+        return "paid"
+
+    async def converse():
+        agent = Agent(name="agent", model=Durable(model), tools=[pay])
+        result = await Runner.run(agent, "Hello")
+        while result.interruptions:
+            [request], state = result.interruptions, result.to_state()
+            names = {"by call": f"approve-{request.call_id}", "fixed": "approve"}
+            inbox = names.get(naming) or await approval_inbox(request.name, request.arguments)
+            slct.set_vars(inbox=inbox, **json.loads(request.arguments))
+            await slct.inbox(inbox, bool)
+            state.approve(request)
+            result = await Runner.run(agent, state)
+
+    async def turn(number: int):
+        await converse()
+        return slct.Done() if number == 1 else number + 1
+
+    async def code():
+        await (slct.loop(turn, 0) if repair == "loop" else converse())
+
+    def inbox_for(amount):
+        info = wait_for(lambda: (info := run.get()).vars.get("amount") == amount and info.status == "waiting" and info)
+        return info.vars["inbox"]
+
+    run = start(code)
+    run.tell(first := inbox_for(5), True)
+    if repair in ("reset", "fork"):
+        run.result(timeout=PATIENCE)
+        if repair == "fork":
+            run = run.fork()
+        else:
+            run.reset("model")
+    second = inbox_for(5000)
+    assert (paid, second == first) == ([5], naming == "fixed")
+    run.tell(second, True)
+    run.result(timeout=PATIENCE)
+    assert (paid, model.seen_ids) == ([5, 5000], {"call_pay"})
 
 
 def test_a_step_can_be_a_tool(start):

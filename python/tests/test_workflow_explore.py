@@ -4,6 +4,7 @@ import asyncio
 import gc
 import re
 import time
+from contextlib import suppress
 
 import pytest
 
@@ -149,3 +150,20 @@ def test_a_deployment_that_breaks_open_runs(slct_cluster):
     slct_cluster.explore(pack, "a", deploy=careful, **options)
     with pytest.raises(ExplorationFailed, match=r"pack/1 is paused.*explore.py:\d+"):
         slct_cluster.explore(pack, "a", deploy=careless, **options)
+
+
+def test_a_step_with_one_attempt_never_executes_twice(slct_cluster):
+    keys = []
+
+    @slct.step(retry=slct.Retry(attempts=1))
+    async def send() -> None:
+        keys.append(slct.current_step().idempotency_key)
+
+    @slct.workflow(version=1)
+    async def mail() -> int:
+        keys.clear()
+        with suppress(slct.Failure):
+            await send()
+        return max(1, len(keys))
+
+    slct_cluster.explore(mail, expect=1, plan="0!1s")

@@ -17,6 +17,7 @@ for package in ("agents", "fastapi", "uvicorn"):
 
 EXAMPLE = ROOT / "examples/python"
 COMMANDS = re.findall(r"^\$ (.*)\n(\{.*)?", (EXAMPLE / "README.md").read_text(), re.MULTILINE)
+INBOX = re.compile("approve-[0-9a-f]+")
 
 
 @pytest.fixture
@@ -44,17 +45,17 @@ def texts_of(lines):
 
 
 def test_a_refund_as_the_readme_shows_it(web):
-    def follow(commands):
+    def follow(commands, inbox=""):
         for command, shown in commands:
-            here = command.replace("localhost:8000", f"--noproxy '*' {web.base_url}")
-            wait_for(lambda here=here, shown=shown: subprocess.getoutput(here) == shown)
+            here = INBOX.sub(inbox, command).replace("localhost:8000", f"--noproxy '*' {web.base_url}")
+            wait_for(lambda here=here, shown=shown: INBOX.sub("", subprocess.getoutput(here)) == INBOX.sub("", shown))
 
     assert [web.get(path).status_code for path in ("/tickets/7", "/tickets/7/text", "/orders/1")] == [404] * 3
     follow(COMMANDS[:2])
     with web.stream("GET", "/tickets/7/text") as events:
         texts = texts_of(events.iter_lines())
         assert [next(texts) for _ in range(3)] == ["Let ", "me ", "ask. "]
-        follow(COMMANDS[2:])
+        follow(COMMANDS[2:], web.get("/tickets/7").json()["to_approve"]["inbox"])
         assert list(texts) == ["We ", "have ", "refunded ", "30 ", "EUR.", None]
     again = web.get("/tickets/7/text", headers={"Last-Event-ID": "6"})
     assert list(texts_of(again.iter_lines())) == ["EUR.", None]

@@ -11,6 +11,7 @@ import type { Rewind } from "../../protocol/rewind/rewind.js";
 import { deletedSignalsRisk, type Risk } from "../../protocol/rewind/risks.js";
 import {
   exchangeIn,
+  hasToolCalls,
   isQuestion,
   inOrder,
   receivedByLoops,
@@ -170,8 +171,8 @@ async function droppedExchanges(service: Service, plan: Rewind): Promise<Journal
   let length = 0;
   for await (const entry of originals(service, seen.state, [...removed, ...undoing])) {
     const exchange = exchangeIn(entry);
-    if (exchange === undefined && !isQuestion(entry) && !(entry.answer ?? entry.child ?? readAs(entry, "loop")))
-      continue;
+    const isOfAgent = isQuestion(entry) || hasToolCalls(entry);
+    if (exchange === undefined && !isOfAgent && !(entry.answer ?? entry.child ?? readAs(entry, "loop"))) continue;
     const isReturned = exchange?.Op === caseOps.recv && !request.dropsSignals;
     length += isReturned ? JSON.stringify(exchange).length : 0;
     if (length > returnedLengthMax) {

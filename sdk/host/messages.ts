@@ -222,6 +222,8 @@ export interface RunStart {
   readonly ScheduledAt?: number;
   /** This is a replay, but nothing shows that the code has accepted the input. */
   readonly Unaccepted?: true;
+  /** The run was retried or reset, or is a fork. A replay can have it although the first execution did not. */
+  readonly Retried?: true;
 }
 
 export interface Answer {

@@ -36,9 +36,11 @@ const start = objectOf<RunStart>(
     Older: listOf(object({ Version: text, In: text })),
     ScheduledAt: ms,
     Unaccepted: yes,
+    Retried: yes,
   },
   "ScheduledAt",
   "Unaccepted",
+  "Retried",
 );
 const answer: FieldsOf<Answer> = {
   Op: name,

@@ -276,6 +276,8 @@ class Execution:
         self.on_message: Callable[[Execution, str, Wire], object] | None = None
         self.seed = start.get("Seed")
         self.scheduled_at: int | None = start.get("ScheduledAt")
+        # The run was retried or reset, or is a fork. Only steps may depend on it, because it changes between replays.
+        self.is_retried = bool(start.get("Retried"))
         # That of the current event. A reset, a fork and a retry from a step begin a new one.
         self.epoch = 0
         self.older: list[Wire] = list(start.get("Older") or ())
