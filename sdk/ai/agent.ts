@@ -5,6 +5,7 @@
  */
 import type { ModelMessage, ToolSet } from "ai";
 import { excludeOlderWorkers } from "../interpreter/for-code.js";
+import { catchUp } from "../process/catch-up.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import { isOutcome } from "../process/thrown.js";
 import type { OwnContext } from "../process/instance.js";
@@ -16,6 +17,7 @@ import { modelNotes } from "./notes.js";
 import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
 import { Slots } from "./slots.js";
 import { withoutSuspects } from "./suspects.js";
+import { activityOf, toolNamed } from "./tool-kinds.js";
 import { answerCall } from "./tools.js";
 import type { Answer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
@@ -125,6 +127,9 @@ function planOf({ options, past }: Round): Plan {
 async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): Promise<Answer> {
   const call = async (step: StepContext): Promise<Answer> => {
     const answer = await callModel(round, new CallIds(p, ownIds), step);
+    // An activity starts with the commit of this step, so the answer to that would tell of a cancellation too late.
+    if (answer.calls.some(({ toolName }) => activityOf(toolNamed(round.options.tools, toolName))))
+      await catchUp(step, { isForced: true });
     return answer.calls.length > 0 || answer.isDeferred ? { ...answer, plan: planOf(round) } : answer;
   };
   const options = { ...round.options.modelStep, notes: modelNotes };

@@ -19,7 +19,8 @@ export interface Turn {
 
 /**
  * Drops what a retry or a reset of the run has made void. An attempt that begins with `reset-step` takes back its
- * predecessor by itself, and a page may have read that already, so both stay.
+ * predecessor by itself, and a page may have read that already, so both stay. So do the preliminary results of a tool,
+ * which its next result replaces.
  */
 export function withoutVoid<T extends Provenance & { readonly value: UIMessageChunk }>(values: readonly T[]): T[] {
   const attempts = new Map<string, number>();
@@ -27,7 +28,9 @@ export function withoutVoid<T extends Provenance & { readonly value: UIMessageCh
   for (const later of values) {
     const isAgain = later.attempt > (attempts.get(later.step) ?? Infinity) && later.value.type !== "reset-step";
     // Workers of 0.2.0 name no step.
-    if (later.step !== "" && (isAgain || later.voids)) kept = kept.filter((earlier) => !supersedes(later, earlier));
+    const mayVoid = later.step !== "" && (isAgain || later.voids);
+    if (mayVoid && kept.some((earlier) => supersedes(later, earlier) && !("preliminary" in earlier.value)))
+      kept = kept.filter((earlier) => !supersedes(later, earlier));
     attempts.set(later.step, later.attempt);
     kept.push(later);
   }
@@ -37,6 +40,8 @@ export function withoutVoid<T extends Provenance & { readonly value: UIMessageCh
 export class Chunks {
   /** By the ID of a tool call, the operation of the model call that has made it. */
   readonly steps = new Map<string, string>();
+  /** The IDs of the calls that the provider executes. */
+  readonly ofProvider = new Set<string>();
   readonly #turn: Turn;
   readonly #progress = new Progress();
   /** The beginning of a chunk that comes in pieces. */
@@ -65,6 +70,7 @@ export class Chunks {
   next(value: UIMessageChunk, step = ""): UIMessageChunk | undefined {
     const chunk = this.#joined(value);
     if (chunk?.type === "tool-input-available") this.steps.set(chunk.toolCallId, step);
+    if (chunk?.type === "tool-input-available" && chunk.providerExecuted) this.ofProvider.add(chunk.toolCallId);
     if (chunk?.type === "finish") this.#errorText = undefined;
     // An error ends the page's reading, so it comes last. A retry of the run can also make it void.
     if (chunk?.type === "error") this.#errorText = chunk.errorText;

@@ -4,15 +4,18 @@
  */
 import { filterActiveTools, jsonSchema, streamText } from "ai";
 import type { LanguageModel, Telemetry, TextStreamPart, Tool, ToolExecutionOptions, ToolSet } from "ai";
+import { catchUp } from "../process/catch-up.js";
 import type { StepContext } from "../process/context.js";
 import { Failure } from "../values/errors.js";
 import { inputFor } from "./calls.js";
 import { contextError } from "./model-errors.js";
+import { notBegunCode } from "./names.js";
 import { contextsOf, toolSettingsOf, toolTimeoutMs } from "./options.js";
 import { toolSettingOf, type ToolSetting } from "./preparation.js";
 import { isSearch } from "./search.js";
 import { callIn } from "./step-result.js";
 import type { Answer, Call, Options, Round } from "./types.js";
+import { progressWriter } from "./ui.js";
 
 /** A call, with the answer that has it. */
 export interface Asked {
@@ -28,6 +31,11 @@ export async function execute(tool: Tool, asked: Asked, step: StepContext): Prom
   const { round, answer, call } = asked;
   const { options } = round;
   const setting = await toolSettingOf(round, answer);
+  const input = await inputFor(tool, call);
+  // A further attempt may follow no commit, and `prepareStep` may have been called again since the last one.
+  await catchUp(step, { isForced: step.attempt > 1 || answer.prepared !== undefined });
+  if (step.signal.aborted && step.attempt === 1) throw new Failure("The tool has not begun.", { code: notBegunCode });
+  step.signal.throwIfAborted();
   const { messages, sandbox } = setting;
   const { onChunk, experimental_transform: transforms = [] } = options;
   const toolMs = limitMs(options, call.toolName);
@@ -39,7 +47,7 @@ export async function execute(tool: Tool, asked: Asked, step: StepContext): Prom
     ...(toolMs !== undefined && { timeout: { toolMs } }),
     tools: {
       ...(isSearch(tool) && candidatesOf(options, setting)),
-      [call.toolName]: bound(tool, await inputFor(tool, call), step),
+      [call.toolName]: bound(tool, input, step),
     },
     // As a prompt, the messages could make `streamText` act on approvals in them.
     prompt: call.toolName,
@@ -52,13 +60,18 @@ export async function execute(tool: Tool, asked: Asked, step: StepContext): Prom
     onWarning: () => undefined,
     onError: () => undefined,
   });
-  return outputIn(stream);
+  const progress = progressWriter(step, options, call.shownId, answer.calls.length);
+  return outputIn(stream, progress.show).finally(progress.end);
 }
 
 /** Reads the whole stream, so that telemetry sees its end. */
-async function outputIn(stream: AsyncIterable<Part>): Promise<unknown> {
+async function outputIn(stream: AsyncIterable<Part>, show: (preliminary: unknown) => Promise<void>): Promise<unknown> {
   let last: Part | undefined;
-  for await (const part of stream) if (isEnd(part) || part.type === "error") last = part;
+  for await (const part of stream) {
+    if (isEnd(part) || part.type === "error") last = part;
+    // A preliminary result that JSON cannot hold must not fail a tool that continues.
+    if (part.type === "tool-result" && part.preliminary) await show(part.output).catch(() => undefined);
+  }
   if (last?.type === "tool-result") return last.output;
   if (last?.type === "tool-error") throw last.error;
   if (last?.type === "error") throw contextError(last.error) ?? last.error;

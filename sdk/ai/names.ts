@@ -33,6 +33,9 @@ export const pieceType = "data-slct-piece";
 /** The type of the part that says what the model has not got of the chat. It has `data: { messageIds, toolCallIds }`. */
 export const leftOutType = "data-slct-left-out";
 
+/** The code of the error of a tool's step that was cancelled before it called the tool. */
+export const notBegunCode = "not_begun";
+
 /** The ID of the tool call follows. */
 export const approvalInbox = "approve-";
 

@@ -2,7 +2,7 @@
  * What one `streamText` keeps from step to step: the earlier steps, and what `prepareStep` has changed.
  *
  * Here each model call is a `streamText` of its own, perhaps on another worker. So it stores the changes, and later steps
- * apply them again. All of this runs inside steps.
+ * apply them again. Contexts stay in memory. All of this runs inside steps.
  */
 import type { Experimental_SandboxSession, Instructions, ModelMessage, PrepareStepFunction, ToolSet } from "ai";
 import { copyOf } from "../values/json.js";

@@ -14,7 +14,7 @@ export interface Asking {
   readonly toolCallId: string;
 }
 
-const stopped = "The answer has ended before this call.";
+export const stopped = "The answer has ended before this call.";
 const interrupted = "The answer has ended during this call. It may have had its effect.";
 
 /** Whether this text of an error only says that the answer has ended. */

@@ -13,8 +13,9 @@ import { read } from "../values/coding.js";
 import { unless } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import type { Chunks, Turn } from "./chunks.js";
-import { agentSteps } from "./names.js";
+import { agentSteps, notBegunCode } from "./names.js";
 import { plain } from "./plain.js";
+import { stopped } from "./progress.js";
 import type { Answer, Call } from "./types.js";
 import { shown } from "./ui.js";
 
@@ -64,8 +65,15 @@ export async function storedEnds(reader: Reader, { runId }: Turn, chunks: Chunks
   const { running } = chunks;
   if (running.size === 0) return [];
   const seen = await seeTurn(access, runId, { signal });
+  const journal = await journalOf(access, seen, { signal });
+  const calls = await storedCalls(reader, journal, running);
   const ends: UIMessageChunk[] = [];
-  for (const call of await storedCalls(reader, await journalOf(access, seen, { signal }), running)) {
+  for (const [toolCallId, step] of running) {
+    const entries = calls.find(({ shownId }) => shownId === toolCallId)?.entries ?? [];
+    if (isAborted(journal, step) && !chunks.ofProvider.has(toolCallId) && !entries.some(hasBegun))
+      ends.push({ type: "tool-output-error", toolCallId, errorText: stopped });
+  }
+  for (const call of calls) {
     const toolCallId = call.shownId;
     const output = await outputOf(reader, call, seen.state.UpdatedAt + stopMsMax);
     const error = call.entries.filter(isOfTool).map(errorOf).at(0);
@@ -90,6 +98,16 @@ export async function outputOf(reader: Reader, { entries }: StoredCall, deadline
   const wait = Math.floor(Math.min(deadlineMs - serviceOf(access, { signal }).nowMs(), stopMsMax));
   if (run?.Status === "running" && wait > 0) run = await client.getRun(child, { ...options, until: "ended", wait });
   return run?.Status === "completed" ? { value: await client.result(child, { signal }) } : undefined;
+}
+
+/** Whether the agent of this model call has ended after a cancellation. Only then has each call that has begun an entry. */
+function isAborted(journal: readonly JournalEntry[], step: string): boolean {
+  const scopeOf = (op: string) => op.replace(/\d+$/, "");
+  return journal.some(({ op, is }) => stepNameIn(is) === agentSteps.abort && scopeOf(op) === scopeOf(step));
+}
+
+function hasBegun(entry: JournalEntry): boolean {
+  return entry.child !== undefined || (isOfTool(entry) && errorOf(entry)?.code !== notBegunCode);
 }
 
 /** Whether this is the entry of the tool's step, or of the result of its activity. */

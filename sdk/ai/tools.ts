@@ -5,6 +5,7 @@
  * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
 import type { Tool, UIMessageChunk } from "ai";
+import { excludeOlderWorkers } from "../interpreter/for-code.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import type { OwnContext } from "../process/instance.js";
 import { toBase64 } from "../values/bytes.js";
@@ -17,7 +18,7 @@ import { askPerson, type Siblings } from "./approval.js";
 import { inputFor } from "./calls.js";
 import { execute, type Asked } from "./execution.js";
 import { contextCode } from "./model-errors.js";
-import { agentSteps } from "./names.js";
+import { agentSteps, notBegunCode } from "./names.js";
 import { toolTimeoutMs } from "./options.js";
 import { plain, withBytes } from "./plain.js";
 import { checkFits } from "./size.js";
@@ -49,6 +50,7 @@ export async function answerCall(p: ProcessContext, asked: Asked, siblings: Sibl
   if (error !== undefined) return failed(p, asked, error);
 
   const isAsked = approval.approved === undefined;
+  if (isAsked && (p as OwnContext).recorded().nextStep() === undefined) stopIfCancelled(p as OwnContext);
   const { approved = false, reason } = isAsked ? await askPerson(p, asked, siblings) : approval;
   const why = reason === undefined ? {} : { reason };
   const toProvider: Outcome["parts"] =
@@ -62,6 +64,12 @@ export async function answerCall(p: ProcessContext, asked: Asked, siblings: Sibl
   }
   if (toProvider.length > 0) return { parts: toProvider };
   return siblings.slots.use(() => executeCall(p, asked));
+}
+
+/** Nothing else stops a branch that has begun after the cancellation, because it counts as a cleanup. */
+function stopIfCancelled({ signal, instance }: OwnContext): void {
+  if (signal.aborted) excludeOlderWorkers(instance.run);
+  signal.throwIfAborted();
 }
 
 async function executeCall(p: ProcessContext, asked: Asked): Promise<Outcome | undefined> {
@@ -127,6 +135,7 @@ function begin(p: OwnContext, asked: Asked): PromiseLike<unknown> | undefined {
   if (replayed) return replayed;
 
   if (isOpen || lacksCode(tool)) return undefined;
+  stopIfCancelled(p);
   return activity ? p.call(activity, input) : asStep();
 }
 
@@ -145,7 +154,8 @@ async function runTool(asked: Asked, step: StepContext): Promise<unknown> {
   try {
     output = await execute(tool, asked, step);
   } catch (thrown) {
-    throw step.signal.aborted ? step.signal.reason : thrown;
+    const hasBegun = !(thrown instanceof Failure && thrown.code === notBegunCode);
+    throw step.signal.aborted && hasBegun ? step.signal.reason : thrown;
   }
   // Only `toModelOutput` has a use for bytes. The model and the page get base64.
   return storable(step, withBytes(output, tool.toModelOutput ? (bytes) => bytes : toBase64));

@@ -98,7 +98,7 @@ export interface Prepared {
   readonly hasSandbox?: true;
 }
 
-/** The results of `prepareStep` that may be more than the journal can hold. */
+/** The results of `prepareStep` that are not stored, because they may have secrets or be no JSON. */
 export interface Live {
   readonly toolsContext: unknown;
   readonly runtimeContext: unknown;

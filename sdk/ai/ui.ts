@@ -7,6 +7,7 @@
 import type { UIMessageChunk } from "ai";
 import type { Json } from "../../protocol/answers.js";
 import type { StepNotes } from "../../protocol/run.js";
+import { catchUp } from "../process/catch-up.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import { survey } from "../values/size.js";
 import { agentSteps, pieceType, readsHistories } from "./names.js";
@@ -25,6 +26,13 @@ const pieceLengthMax = 128 * 1024;
  * commit with each other, and with the results of their tools.
  */
 const valuesMax = { alone: 45_000, together: 20_000, perCharacter: 1 / 6 } as const;
+/** A tool publishes each preliminary result up to so many characters in all. A short one counts as `lengthMin`. */
+const progressLimits = {
+  lengthMax: 1024 * 1024,
+  lengthMin: 1024,
+  laterLengthPerMs: 16,
+  laterPauseMsMin: 1000,
+} as const;
 
 interface Announcing {
   readonly name: string;
@@ -43,9 +51,11 @@ export async function announce(
   chunks: readonly UIMessageChunk[],
   step: Announcing = { name: agentSteps.ui },
 ): Promise<void> {
-  const run = ({ publish }: StepContext): unknown => {
+  const run = async (context: StepContext): Promise<unknown> => {
+    // An activity or a model call may follow, and must not begin after a cancellation.
+    await catchUp(context);
     const values = silent ? [] : chunks.flatMap((chunk) => valuesOf(chunk, step.parallel));
-    for (const value of values) void publish(stream, value, { withResult: true });
+    for (const value of values) void context.publish(stream, value, { withResult: true });
     return "result" in step ? step.result : readsHistories;
   };
   await p.step(step.name, run, "result" in step ? {} : { notes: hidden });
@@ -62,13 +72,44 @@ export async function write({ publish }: StepContext, { silent }: Options, chunk
   for (const value of valuesOf(chunk)) await publish(stream, value, { buffered: true });
 }
 
+/**
+ * Returns a function that publishes the preliminary results of one attempt of a tool. The run keeps them all, so beyond
+ * {@link progressLimits} it publishes only the latest one after each pause.
+ */
+export function progressWriter(step: StepContext, options: Options, toolCallId: string, parallel: number) {
+  let lengthLeft: number = progressLimits.lengthMax;
+  let latest: UIMessageChunk;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const writeLatest = () => {
+    timer = undefined;
+    // The result of the tool does not depend on its progress.
+    return write(step, options, latest).catch(() => undefined);
+  };
+  const show = async (output: unknown): Promise<void> => {
+    const chunk = { type: "tool-output-available", toolCallId, output: plain(output), preliminary: true } as const;
+    const { length } = JSON.stringify(chunk.output);
+    // Pieces could mix with the chunks of parallel calls.
+    const isWhole = length <= shownLengthMax && !needsPieces(chunk, parallel);
+    latest = isWhole ? chunk : { ...chunk, output: noteFor(length) };
+    const cost = Math.max(isWhole ? length : 0, progressLimits.lengthMin);
+    lengthLeft -= cost;
+    if (lengthLeft >= 0) return writeLatest();
+    const pauseMs = Math.max(progressLimits.laterPauseMsMin, cost / progressLimits.laterLengthPerMs);
+    timer ??= setTimeout(() => void writeLatest(), pauseMs);
+  };
+  return { show, end: () => clearTimeout(timer) };
+}
+
 /** The chunk itself, or its pieces if the service could refuse it. */
 function valuesOf(chunk: UIMessageChunk, parallel = 1): Json[] {
   const json = plain(chunk);
-  const text = JSON.stringify(json);
+  return needsPieces(json, parallel) ? [...piecesOf(JSON.stringify(json))] : [json];
+}
+
+function needsPieces(json: Json, parallel: number): boolean {
+  const { length } = JSON.stringify(json);
   const share = parallel > 1 ? valuesMax.together / parallel : valuesMax.alone;
-  const isDense = survey(json).values > Math.max(share, text.length * valuesMax.perCharacter);
-  return isDense || text.length > chunkLengthMax ? [...piecesOf(text)] : [json];
+  return length > chunkLengthMax || survey(json).values > Math.max(share, length * valuesMax.perCharacter);
 }
 
 function* piecesOf(text: string) {
@@ -89,5 +130,9 @@ export function isShort(chunk: UIMessageChunk): boolean {
 /** `value`, or a note if it is too long for the stream. */
 export function shown<T>(value: T): T | string {
   const { length } = JSON.stringify(value ?? null);
-  return length > shownLengthMax ? `Too long to show: ${length} characters.` : value;
+  return length > shownLengthMax ? noteFor(length) : value;
+}
+
+function noteFor(length: number): string {
+  return `Too long to show: ${length} characters.`;
 }

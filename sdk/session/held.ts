@@ -203,6 +203,9 @@ export class Held implements Asker {
       case "heartbeat":
         this.#details = { ...this.#details, [event.op]: event.details };
         return void (this.#heartbeat.isUnsent = true);
+      case "look":
+        if (this.#isWorking) this.#watch.look(event.isForced);
+        return this.#watch.isLooking ? undefined : this.#tell({ kind: "looked" });
       case "delivered":
         for (const select of event.selects) this.#delivered.add(select);
         return this.#watch.told(event.selects);
@@ -261,8 +264,10 @@ export class Held implements Asker {
     const { phase } = this;
     if (call.kind === "watch") {
       if ("answer" in outcome && isTerminated(outcome.answer as StateOut)) return this.abort(terminated);
+      const { isLooking } = this.#watch;
       const results = this.#watch.answered(call, outcome);
       if (results.length > 0) this.#tell({ kind: "results", results });
+      if (isLooking) this.#tell({ kind: "looked" });
       if ("error" in outcome && isSlctError(outcome.error, "not_found")) this.abort(outcome.error);
     } else if (phase.is === "noting" && request === phase.request) this.#noted(phase.leaving, "answer" in outcome);
     else if (call.kind === "extend") this.#extended(outcome);

@@ -37,6 +37,8 @@ export type RunEvent =
   | { readonly kind: "due"; readonly steps: readonly Step[] }
   | { readonly kind: "stepEnded"; readonly op: string }
   | { readonly kind: "heartbeat"; readonly op: string; readonly details: Json }
+  /** A step waits for the results that have come: see `Watch.look`. The answer is `looked`. */
+  | { readonly kind: "look"; readonly isForced: boolean }
   /** The code has got these results, which came after the hand-out. */
   | { readonly kind: "delivered"; readonly selects: readonly string[] }
   /** The answer is `stored` or `refused`. `next`: the next result of a put-back comes `late`, or `never`. */
@@ -113,6 +115,8 @@ export type RunEffect =
   | { readonly kind: "stored" }
   | { readonly kind: "refused"; readonly error: unknown }
   | { readonly kind: "results"; readonly results: readonly ResultOut[] }
+  /** It answers every `look` so far, and follows the results that they have found. */
+  | { readonly kind: "looked" }
   /** Its steps are aborted. The answer is `threw`. */
   | { readonly kind: "abort"; readonly error: unknown }
   /** The session has forgotten the hand-out. */

@@ -17,6 +17,9 @@ export class Watch {
   #version: number;
   /** The state has changed by something else than a checkpoint, perhaps by a result. */
   #isChanged = false;
+  /** As `#isChanged`, but only a {@link look} clears it. */
+  #isBehind = false;
+  #isLooking = false;
   #notBeforeMs: number;
   #request: RequestId | undefined;
 
@@ -44,16 +47,32 @@ export class Watch {
     return Infinity;
   }
 
+  /** A request of {@link look} has no answer yet. */
+  get isLooking(): boolean {
+    return this.#isLooking;
+  }
+
+  /** Reads the state at once. Unless it is forced, it does so only if a checkpoint has shown that the state has changed. */
+  look(isForced: boolean): void {
+    if (!isForced && !this.#isBehind) return;
+    this.cancel();
+    this.#isBehind = this.#isChanged = false;
+    this.#isLooking = true;
+    this.#request = this.#core.send(this.#asker, { kind: "watch", id: this.#id });
+  }
+
   /** After an error the steps go on without news, as long as the lease can be extended. @returns the new results */
   answered(call: Extract<Call, { kind: "watch" }>, outcome: Outcome): readonly ResultOut[] {
     const core = this.#core;
+    const wasLooking = this.#isLooking;
+    this.#isLooking = false;
     this.#request = undefined;
     this.#notBeforeMs = core.nowMs + core.settings.newsAfterMs;
     if (core.isWaitRefused(call, outcome) || "error" in outcome) return [];
     const { Results, Version: after } = outcome.answer as StateOut;
     const news = Results.filter(({ Select }) => !this.#told.has(Select));
     this.told(news.map(({ Select }) => Select));
-    if (news.length === 0 && call.after === undefined)
+    if (news.length === 0 && call.after === undefined && !wasLooking)
       this.#request = core.send(this.#asker, { kind: "watch", id: this.#id, after, waitMs });
     return news;
   }
@@ -63,12 +82,13 @@ export class Watch {
   }
 
   checkpointed(version: number): void {
-    this.#isChanged ||= version !== this.#version + 1;
+    if (version !== this.#version + 1) this.#isBehind = this.#isChanged = true;
     this.#version = version;
   }
 
   cancel(): void {
     this.#core.cancel(this.#request);
+    this.#isLooking = false;
     this.#request = undefined;
   }
 }

@@ -199,7 +199,7 @@ class Activation {
         this.#holder.throwIfAborted();
         for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
           this.#runner = await this.#runner.rewind(rewind);
-        for (const { op, aborted } of takeAborted(this.#runner.run)) this.#steps.get(op)?.abort(aborted);
+        this.#abortInterrupted();
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
@@ -231,6 +231,10 @@ class Activation {
 
   get #hasOutput(): boolean {
     return this.#pacer.isDue || this.#notices.size > 0;
+  }
+
+  #abortInterrupted(): void {
+    for (const { op, aborted } of takeAborted(this.#runner.run)) this.#steps.get(op)?.abort(aborted);
   }
 
   #abortSteps(): void {
@@ -290,6 +294,7 @@ class Activation {
     // asked for before that begins all the same.
     const isWanted = (one: Arrival) => {
       if (isOver(runner.run) || this.#outbox.isFull) return false;
+      if (typeof one === "function") return true;
       return "op" in one ? fits(runner.run, storedOf(one)) : runner.run.open.due.size === 0 && fits(runner.run, one);
     };
     for (let event = await this.#holder.next(() => this.#hasOutput); event; event = this.#holder.ready(isWanted))
@@ -298,7 +303,10 @@ class Activation {
 
   async #take(event: Arrival): Promise<void> {
     const runner = this.#runner;
-    if ("op" in event) {
+    if (typeof event === "function") {
+      this.#abortInterrupted();
+      event();
+    } else if ("op" in event) {
       this.#steps.delete(event.op);
       this.#ended.push(event.op);
       this.#pacer.ended(event.op, "value" in event.result);
@@ -345,6 +353,7 @@ class Activation {
       attempt,
       publish,
       hold,
+      look: (isForced: boolean) => this.#holder.look(isForced),
       coding: this.#coding,
       runner: this.#runner,
       controller,

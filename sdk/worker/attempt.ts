@@ -23,6 +23,7 @@ import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, isStoredAsBytes, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
 import type { StepContext } from "../process/context.js";
+import { lookOfStep } from "../process/catch-up.js";
 import { codingOfStep } from "../process/room.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
@@ -55,6 +56,7 @@ export interface Attempt {
   /** How the result will be written. */
   readonly coding: Coding;
   readonly hold: (ms: number, limit: string | undefined) => void;
+  readonly look: (isForced: boolean) => Promise<void>;
 }
 
 /** Never rejects. */
@@ -131,6 +133,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       // The worker of a host may still have to upload the result when its function has returned.
       ...(runner.instance.remote && { endLimits: () => limits.end() }),
       [codingOfStep]: given.coding,
+      [lookOfStep]: given.look,
     };
     // Node.js makes the signal when it is first read, which is slow, and most steps do not read it.
     const context = withGetter({ attempt, heartbeat, lastDetails, ...more, log }, "signal", () => controller.signal);

@@ -7,8 +7,8 @@ import type { Patch, Remains, RunEffect, RunEvent, Step } from "../session/types
 import type { StepEnd } from "./attempt.js";
 import { subjectOf, type Subject } from "./logger.js";
 
-/** A step has ended, or results have come while steps ran. */
-export type Arrival = StepEnd | readonly ResultOut[];
+/** A step has ended, or results have come while steps ran. A function continues a step that has waited for those before it. */
+export type Arrival = StepEnd | readonly ResultOut[] | (() => void);
 
 export class Holder {
   /** For lines about the process. The version is known when its data is read. */
@@ -21,6 +21,7 @@ export class Holder {
   readonly #controller = new AbortController();
   #isAborted = false;
   readonly #arrivals: Arrival[] = [];
+  readonly #looking: (() => void)[] = [];
   /** The code waits for one thing at a time. */
   #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
@@ -56,6 +57,16 @@ export class Holder {
     return this.#ask({ kind: "due", steps });
   }
 
+  /** Resolves when the run has got the results that a `look` of the session has found. */
+  look(isForced: boolean): Promise<void> {
+    // Without a client, results come only with the next call of the service.
+    if (this.client === undefined) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#looking.push(resolve);
+      this.send({ kind: "look", isForced });
+    });
+  }
+
   /** Undefined if nothing has arrived, and the code has something else to do. @throws the reason of `signal` */
   async next(hasOther: () => boolean): Promise<Arrival | undefined> {
     for (;;) {
@@ -88,6 +99,9 @@ export class Holder {
         return this.#reply?.reject(effect.error);
       case "results":
         return this.wake(effect.results);
+      case "looked":
+        this.#arrivals.push(...this.#looking.splice(0));
+        return this.wake();
       case "abort":
         this.#isAborted = true;
         this.#controller.abort(effect.error);

@@ -1,0 +1,124 @@
+/** The progress of a tool, a cancellation just before it, and the secrets of its context. */
+import { isToolUIPart, tool, type ToolSet, type UIMessageChunk } from "ai";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { activityTool, runAgent, stepOf, type AgentOptions } from "../../../../sdk/ai.js";
+import { publishedSoFar } from "../../../../sdk/ai/answer.js";
+import type { Turn } from "../../../../sdk/ai/chunks.js";
+import { changedContext, type ContextChange } from "../../../../sdk/ai/context-change.js";
+import { shownAnswer } from "../../../../sdk/ai/stored-answer.js";
+import { accessOf } from "../../../../sdk/client/access.js";
+import { activity, implement } from "../../../../sdk/sdk.js";
+import { partsOf, started } from "../fixture.js";
+import { call, say, scripted, toldTo } from "../script.js";
+
+const inputSchema = z.object({});
+const progressIn = (chunks: UIMessageChunk[]) =>
+  chunks.flatMap((chunk) => (chunk.type === "tool-output-available" && chunk.preliminary ? [chunk.output] : []));
+
+test.each<[string, unknown[], unknown[]]>([
+  ["each of a few", ["10%", "50%"], ["10%", "50%", "done"]],
+  ["the first of very many", Array.from({ length: 1500 }, (_, n) => n), Array.from({ length: 1024 }, (_, n) => n)],
+  ["a note for a long one", ["x".repeat(600_000)], ["Too long to show: 600002 characters.", "done"]],
+  ["a note for a dense one", [Array(50_000).fill(0)], ["Too long to show: 100001 characters.", "done"]],
+])("preliminary results: the stream has %s, and the model only the last", async (_, yielded, shown) => {
+  const render = tool({
+    inputSchema,
+    async *execute() {
+      yield* await Promise.resolve([...yielded, "done"]);
+    },
+  });
+  const model = scripted([call("c", "render")], say("ok"));
+  const chunks = await (await started((p) => runAgent(p, { model, prompt: "hi", tools: { render } }))).chunks();
+  expect(progressIn(chunks).slice(0, 1024)).toEqual(shown);
+  expect(progressIn(chunks).length).toBeLessThan(1100);
+  expect([toldTo(model), (await partsOf(chunks))[1]]).toEqual([
+    [{ type: "text", value: "done" }],
+    'c output-available "done"',
+  ]);
+});
+
+test("the progress of a failed attempt keeps its place, because a page continues by the number of a chunk", async () => {
+  const render = tool({
+    inputSchema,
+    async *execute(_, options) {
+      const { attempt } = stepOf(options);
+      yield await Promise.resolve(attempt);
+      if (attempt === 1) throw new Error("it broke");
+    },
+  });
+  const model = scripted([call("c", "render")], say("ok"));
+  const toolSteps = { render: { retry: { attempts: 2 } } };
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools: { render }, toolSteps }));
+  const chunks = await run.chunks();
+  const kept = await publishedSoFar(run.client, { runId: run.id } as Turn, new AbortController().signal);
+  expect([progressIn(chunks), kept.map(({ value }) => value)]).toEqual([[1, 2], chunks]);
+});
+
+test.each<[string, string[], Partial<AgentOptions>]>([
+  ["a step", ["step"], {}],
+  ["an activity", ["task"], {}],
+  ["a question", ["step", "task"], { toolApproval: { step: "user-approval" } }],
+  ["a step that waits for a slot", ["stop", "step"], { toolCallConcurrency: 1 }],
+  ["an activity that waits for a slot", ["stop", "task"], { toolCallConcurrency: 1 }],
+])("%s does not begin after a cancellation that the worker has not seen", async (_, names, options) => {
+  const begun: string[] = [];
+  const task = activity<object, number>("shop", "task");
+  const cancel = async () => void (await run.client.cancel(run.id));
+  const tools: ToolSet = {
+    stop: tool({ inputSchema, execute: cancel }),
+    step: tool({ inputSchema, execute: () => begun.push("step") }),
+    task: activityTool(task, { inputSchema }),
+  };
+  const model = scripted(
+    names.map((name) => call(name, name)),
+    say("ok"),
+  );
+  const during = names.includes("stop") ? {} : { onLanguageModelCallEnd: cancel };
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, ...during, ...options }), {
+    activities: [implement(task, () => begun.push("task"))],
+  });
+  await expect(run.result()).rejects.toMatchObject({ code: "cancelled" });
+  const types = (await run.chunks()).map(({ type }) => type);
+  expect([begun, model.doStreamCalls.length, types.at(-1)]).toEqual([[], 1, "abort"]);
+  expect(types).not.toContain("tool-approval-request");
+  const reader = { client: run.client, access: accessOf(run.client)!, signal: new AbortController().signal };
+  const { message } = await shownAnswer(reader, { runId: run.id, name: "1" } as Turn);
+  expect(message.parts.filter(isToolUIPart).flatMap(({ errorText }) => errorText ?? [])).toEqual(
+    names.filter((name) => name !== "stop").map(() => "The answer has ended before this call."),
+  );
+});
+
+test("no secret of prepareStep is stored, and a tool has its context after a replay", async () => {
+  const key = "marked-secret";
+  const contexts: unknown[] = [];
+  const pay = tool({ inputSchema, execute: (_, { context }) => contexts.push(context) });
+  const model = scripted([call("a", "pay")], [call("b", "pay")], say("ok"));
+  const secrets = { toolsContext: { pay: { key } }, runtimeContext: { key }, headers: { key } };
+  const prepared = { ...secrets, providerOptions: { acme: { key } } };
+  const run = await started((p) =>
+    runAgent<ToolSet>(p, {
+      model,
+      prompt: "hi",
+      tools: { pay },
+      toolApproval: { pay: "user-approval" },
+      prepareStep: ({ stepNumber }) => (stepNumber === 0 ? prepared : undefined),
+    }),
+  );
+  const sent: string[] = [];
+  run.cluster.onRequest = ({ body = "" }) => void sent.push(body);
+  for (const id of ["a", "b"]) {
+    await run.cluster.advance("1 min");
+    await run.client.tell(run.id, `approve-${id}`, true);
+  }
+  await run.result();
+  expect(contexts).toEqual([{ key }, { key }]);
+  expect(sent.join()).toContain("toolsContext");
+  expect(sent.join()).not.toContain(key);
+});
+
+test("a context that 0.4.0 has stored is read", () => {
+  const members = { a: { is: "same" }, b: { is: "value", value: 2 }, c: { is: "live" } } as const;
+  const change: ContextChange = { is: "object", members: Object.entries(members) };
+  expect(changedContext(change, { before: { a: 1, gone: 0 }, live: { b: 0, c: 3 } })).toEqual({ a: 1, b: 2, c: 3 });
+});
