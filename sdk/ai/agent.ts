@@ -4,7 +4,6 @@
  * This is process code. Runs that are under way replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolSet } from "ai";
-import { excludeOlderWorkers } from "../interpreter/for-code.js";
 import { catchUp } from "../process/catch-up.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import { isOutcome } from "../process/thrown.js";
@@ -149,7 +148,7 @@ async function answerCalls(p: ProcessContext, { round, answer, plan }: { round: 
   const hasQuestion = calls.some(({ approval }) => approval !== undefined && approval.approved === undefined);
   // No call waits behind a question, because a page sends its decisions only when all other calls have ended.
   const beginsAll = hasQuestion && calls.length > plan.width && answer.plan !== undefined;
-  if (beginsAll) excludeOlderWorkers((p as OwnContext).instance.run);
+  if (beginsAll) (p as OwnContext).instance.excludeOlderWorkers();
   const width = beginsAll ? calls.length : plan.width;
   const slots = new Slots(plan.width);
   const outcomes: (Outcome | undefined)[] = [];

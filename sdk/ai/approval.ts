@@ -2,7 +2,6 @@
  * Asks a person whether a tool call may run: a select between an inbox and a timer.
  */
 import type { Json } from "../../protocol/answers.js";
-import { excludeOlderWorkers } from "../interpreter/for-code.js";
 import type { ProcessContext } from "../process/context.js";
 import type { OwnContext } from "../process/instance.js";
 import { isRecord } from "../values/options.js";
@@ -56,7 +55,7 @@ async function awaitVerdict(p: ProcessContext, { answer, call }: Asked, { plan, 
     const got = await p.select(cases, { choice: "order" });
     if (got?.tag === "said") return verdictOf(got.value);
     if (!slots.isInUse || answer.plan === undefined) return { approved: false, reason: "Nobody answered in time." };
-    excludeOlderWorkers((p as OwnContext).instance.run);
+    (p as OwnContext).instance.excludeOlderWorkers();
     waitedMs += Math.max(ms ?? 0, extendedMsMin);
   }
 }

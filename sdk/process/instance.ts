@@ -19,6 +19,7 @@ import {
   outcomeOf,
   progressOf,
   step,
+  excludeOlderWorkers,
   tell,
   throwsInstead,
   type Answer,
@@ -340,6 +341,11 @@ export class Instance {
   setHeaders(headers: ProcessHeaders = {}): void {
     for (const name of Object.keys(this.run.headers)) delete this.run.headers[name];
     Object.assign(this.run.headers, headers);
+  }
+
+  /** For the SDK's own workflow code, where it does what workers up to 0.4 cannot replay. */
+  excludeOlderWorkers(): void {
+    excludeOlderWorkers(this.run);
   }
 
   /** For code that undoes its work in its own way, and so cannot be retried. */

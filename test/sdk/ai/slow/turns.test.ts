@@ -183,7 +183,7 @@ test("an answer marks the message without which it has succeeded, and is refused
 });
 
 test.for([
-  [{}, "An error occurred."],
+  [{}, "password hunter2"],
   [{ onError: ({ message }: Error) => message.toUpperCase() }, "PASSWORD HUNTER2"],
 ] as const)("with the options %o, the page gets a tool's error as %s", async ([options, text]) => {
   const { world, open } = shop(options);
