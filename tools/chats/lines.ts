@@ -1,0 +1,63 @@
+/**
+ * Writes a page and a request of the model in one form, so that they can be compared: a line for each text and each call.
+ */
+import { isToolUIPart, type UIMessage } from "ai";
+import type { Prompt } from "./model.js";
+import type { Input } from "./tools.js";
+
+export interface Line {
+  /** Such as `m1`, `t2` or `order 3`. */
+  readonly name: string;
+  /** Of a call: its output, `error`, `denied`, or the state in which it is unfinished. */
+  readonly end?: string;
+}
+
+export type Part = UIMessage["parts"][number];
+
+/** For a denied call of an earlier turn, the AI SDK gives the model the reason as an error. */
+const denial = /denied|in time|before this call/;
+
+export const callName = (input: unknown) => `order ${(input as Partial<Input> | undefined)?.order}`;
+
+export function textOf(lines: readonly Line[]): string {
+  return lines.map(({ name, end }) => (end === undefined ? name : `${name}: ${end}`)).join(", ");
+}
+
+export function linesOfPage(messages: readonly UIMessage[]): Line[] {
+  return messages.flatMap(({ parts }) => parts.flatMap(linesOfPart));
+}
+
+export function linesOfPart(part: Part): Line[] {
+  if (part.type === "text") return part.text === "" ? [] : [{ name: part.text }];
+  if (!isToolUIPart(part)) return [];
+  const name = callName(part.input);
+  switch (part.state) {
+    case "output-available":
+      return [{ name, end: String(part.output) }];
+    case "output-error":
+      return [{ name, end: "error" }];
+    case "output-denied":
+      return [{ name, end: "denied" }];
+    default:
+      return [{ name, end: part.state }];
+  }
+}
+
+export function linesOfPrompt(prompt: Prompt): Line[] {
+  return prompt.flatMap((message, at) => {
+    if (message.role !== "user" && message.role !== "assistant") return [];
+    return message.content.flatMap((part): Line[] => {
+      if (part.type === "text") return part.text === "" ? [] : [{ name: part.text }];
+      if (part.type !== "tool-call") return [];
+      return [{ name: callName(part.input), end: resultIn(prompt[at + 1], part.toolCallId) }];
+    });
+  });
+}
+
+function resultIn(message: Prompt[number] | undefined, id: string): string {
+  const parts = message?.role === "tool" ? message.content : [];
+  const output = parts.flatMap((part) => (part.type === "tool-result" && part.toolCallId === id ? part.output : []))[0];
+  if (output === undefined) return "no result";
+  if (output.type === "error-text" && denial.test(output.value)) return "denied";
+  return output.type === "text" ? output.value : "error";
+}

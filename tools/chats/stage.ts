@@ -1,0 +1,35 @@
+/**
+ * What the people of a story share: the cluster, the web server, the model and the history.
+ */
+import { chatHandler } from "../../sdk/ai.js";
+import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
+import type { Case } from "./case.js";
+import { Gates } from "./gates.js";
+import { History } from "./history.js";
+import { Model } from "./model.js";
+
+export const chatKey = "ada";
+/** The number of a turn follows. */
+export const turnPrefix = `chat/${chatKey}/`;
+
+export class Stage {
+  readonly played: Case;
+  readonly cluster: TestCluster;
+  readonly history: History;
+  readonly gates = new Gates();
+  readonly model: Model;
+  readonly handler: ReturnType<typeof chatHandler>;
+
+  constructor(played: Case) {
+    this.played = played;
+    this.cluster = createTestCluster({ seed: played.seed });
+    this.history = new History(this.cluster.time.now);
+    this.model = new Model(played, this.history, this.gates);
+    this.handler = chatHandler(this.cluster.client, "chat");
+  }
+
+  /** The story does not wait for an action, because it may need time or a later action. */
+  begin(action: Promise<unknown>): void {
+    action.catch((error: unknown) => this.history.add({ is: "escape", error }));
+  }
+}
