@@ -54,7 +54,6 @@ const themes: readonly (readonly Deed[])[] = [
   ["cancel", "terminate", "reset", "retry", "fork", "kill", "wait"],
 ];
 const everyday: readonly Deed[] = ["send", "approve", "approve", "approve", "deny", "finish", "reload"];
-/** No sum of them is 10 s, so no action coincides with the end of the chat's wait for a cancelled turn. */
 const pausesMs = [0, 0, 70, 70, 1120, 1120, 2310];
 const longPauseMs = 12_600;
 

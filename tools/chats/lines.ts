@@ -8,14 +8,14 @@ import type { Input } from "./tools.js";
 export interface Line {
   /** Such as `m1`, `t2` or `order 3`. */
   readonly name: string;
-  /** Of a call: its output, `error`, `denied`, or the state in which it is unfinished. */
+  /** Of a call: its output, `error`, `not executed`, or the state in which it is unfinished. */
   readonly end?: string;
 }
 
 export type Part = UIMessage["parts"][number];
 
-/** For a denied call of an earlier turn, the AI SDK gives the model the reason as an error. */
-const denial = /denied|in time|before this call/;
+/** For a denied call of an earlier turn, the AI SDK gives the model the reason as an error. So only the text tells them apart. */
+const endOfError = (text: string) => (/denied|in time|before this call/.test(text) ? "not executed" : "error");
 
 export const callName = (input: unknown) => `order ${(input as Partial<Input> | undefined)?.order}`;
 
@@ -35,9 +35,9 @@ export function linesOfPart(part: Part): Line[] {
     case "output-available":
       return [{ name, end: String(part.output) }];
     case "output-error":
-      return [{ name, end: "error" }];
+      return [{ name, end: endOfError(part.errorText) }];
     case "output-denied":
-      return [{ name, end: "denied" }];
+      return [{ name, end: "not executed" }];
     default:
       return [{ name, end: part.state }];
   }
@@ -58,6 +58,6 @@ function resultIn(message: Prompt[number] | undefined, id: string): string {
   const parts = message?.role === "tool" ? message.content : [];
   const output = parts.flatMap((part) => (part.type === "tool-result" && part.toolCallId === id ? part.output : []))[0];
   if (output === undefined) return "no result";
-  if (output.type === "error-text" && denial.test(output.value)) return "denied";
-  return output.type === "text" ? output.value : "error";
+  if (output.type === "error-text") return endOfError(output.value);
+  return output.type === "text" ? output.value : output.type;
 }

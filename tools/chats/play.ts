@@ -60,25 +60,25 @@ class Play {
     // A second tab is open from the start, so it gets out of date.
     for (const { tab } of this.#stage.played.story) if (!this.#tabs.has(tab)) this.#tabs.set(tab, await this.#open());
     await this.#begin(action, this.#tabs.get(action.tab) as Tab);
-    if ("ms" in pause) await this.#stage.cluster.advance(pause.ms);
+    if ("ms" in pause) await this.#stage.pass(pause.ms);
     else for (let turn = 0; turn < pause.turns; turn++) await nextTurn();
   }
 
   async end(): Promise<Outcome> {
     const { cluster, gates, history, model, played } = this.#stage;
-    await cluster.advance(70);
+    await this.#stage.pass(70);
     history.note("all slow calls finish, and the faults end");
     this.#worker.writesLeft = Infinity;
     model.hasWrongSetting = false;
     gates.openForGood();
-    await cluster.advance(restMs);
+    await this.#stage.pass(restMs);
     const last = await this.#open();
     await cluster.advance(0);
     const tabs = Array.from(this.#tabs.values(), ({ page }) => page);
     const atRest = { tabs, reloaded: last.page, lastTurn: (await this.#turns(-1))[0] };
 
     this.#stage.begin(last.send(farewell));
-    await cluster.advance("15s");
+    await this.#stage.pass(restMs);
     const reloaded = await this.#open();
     await cluster.advance(0);
     const atEnd = { tab: last.page, reloaded: reloaded.page, turns: await this.#turns(0) };

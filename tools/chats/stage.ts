@@ -11,6 +11,7 @@ import { Model } from "./model.js";
 export const chatKey = "ada";
 /** The number of a turn follows. */
 export const turnPrefix = `chat/${chatKey}/`;
+const sliceMsMax = 2100;
 
 export class Stage {
   readonly played: Case;
@@ -19,6 +20,8 @@ export class Stage {
   readonly gates = new Gates();
   readonly model: Model;
   readonly handler: ReturnType<typeof chatHandler>;
+  /** The posts that the handler has not answered yet. */
+  openPosts = 0;
 
   constructor(played: Case) {
     this.played = played;
@@ -26,6 +29,20 @@ export class Stage {
     this.history = new History(this.cluster.time.now);
     this.model = new Model(played, this.history, this.gates);
     this.handler = chatHandler(this.cluster.client, "chat");
+  }
+
+  /** The wait of a post expires only at the end of an `advance`, so time passes in slices while a post is open. */
+  async pass(ms: number): Promise<void> {
+    await this.cluster.untilQuiescent();
+    let leftMs = ms;
+    while (this.openPosts > 0 && leftMs > 0) {
+      const sliceMs = Math.min(leftMs, sliceMsMax);
+      await this.cluster.advance(sliceMs);
+      // The next action must not have the time of a turn that has just begun, because the rules compare those.
+      await this.cluster.advance(1);
+      leftMs -= sliceMs;
+    }
+    if (leftMs > 0) await this.cluster.advance(leftMs);
   }
 
   /** The story does not wait for an action, because it may need time or a later action. */

@@ -87,6 +87,8 @@ export class Tab {
     const questions = this.#questions();
     const question = questions[choice % questions.length];
     if (question === undefined) return;
+    // This would make a new list of messages, and a transport can reach only the one with which the page has submitted.
+    if (isVariant && this.#chat.status === "submitted") return;
     const { id, order } = question;
     history.add({ is: "click", order, approved });
     this.#note(`${approved ? "approves" : "denies"} ${order} by ${isVariant ? "addToolApprovalResponse" : "decide"}`);
@@ -110,6 +112,8 @@ export class Tab {
     if (this.#isClosed) return new Response("The tab is closed.", { status: 410 });
     const request = new Request(`http://shop${url}`, init);
     this.#requests.push(request);
+    const posts = init.method === "POST" ? 1 : 0;
+    this.#stage.openPosts += posts;
     try {
       const response = await handler(request, chatKey);
       if (response.ok && typeof init.body === "string") {
@@ -121,6 +125,8 @@ export class Tab {
     } catch (error) {
       history.add({ is: "escape", error });
       return new Response("The handler has thrown.", { status: 500 });
+    } finally {
+      this.#stage.openPosts -= posts;
     }
   }
 
