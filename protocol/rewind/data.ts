@@ -109,9 +109,11 @@ function defersFromAfter(plan: Rewind, epoch: number): number | undefined {
 }
 
 /** The code may take another way now, so readers of its streams cannot count on new attempts of the dropped steps. */
-function voidsOf({ data, removed, loops }: Rewind) {
+function voidsOf({ data, way, removed, loops }: Rewind) {
   const voided = removed.filter((entry) => readAs(entry, "step", "loop") && !(entry.op in loops)).map(({ op }) => op);
-  return withVoids(data.publishing?.voids, Object.keys(data.streams ?? {}), voided);
+  // A step that has published and not ended has no entry in the journal.
+  const unfinished = way === "repeat" ? Object.keys(data.publishing?.steps ?? {}) : [];
+  return withVoids(data.publishing?.voids, Object.keys(data.streams ?? {}), [...voided, ...unfinished]);
 }
 
 /** @param old the run before its reset */

@@ -6,20 +6,23 @@
 import type { UIMessageChunk } from "ai";
 import { inboxChannel } from "../../protocol/names.js";
 import type { RunOut } from "../../protocol/runs.js";
-import type { Client, Published } from "../client.js";
-import { Chunks, withoutVoid, type Turn } from "./chunks.js";
-import { approvalInbox } from "./names.js";
+import { supersedes } from "../../protocol/streams.js";
+import type { Client } from "../client.js";
+import { callEndedBy, Chunks, withoutVoid, type Turn, type Value } from "./chunks.js";
+import { agentSteps, approvalInbox } from "./names.js";
 import type { Asking } from "./progress.js";
 import { storedEnds, type Reader } from "./stored-calls.js";
-
-type Value = Published<UIMessageChunk>;
 
 export const stopReason = "stopped by the user";
 /** The error of a run may have details that are not for the user. */
 const failed = "The answer has failed.";
 const paused = "The answer is held up by a fault on the server.";
+const repaired = "The answer was changed on the server. Load the chat again.";
 
-/** Follows an answer until its run ends, is paused, or waits only for approvals: `useChat` sends none while it reads. */
+/**
+ * Follows an answer until its run ends, is paused, or waits only for approvals: `useChat` sends none while it reads. It also
+ * ends at a repair that makes a part of the page void, because no chunk can take that back.
+ */
 export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMessageChunk> {
   const { client } = reader;
   const left = new AbortController();
@@ -41,6 +44,7 @@ export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMess
       if (blockers.length > 0) arrived.abort();
       if (next === "blocked") return;
       if (next === "paused") return void (yield { type: "error", errorText: paused });
+      if (next.done && next.value === "repaired") return yield { type: "error", errorText: repaired };
       if (next.done) break;
       count = next.value.offset + 1;
       const chunk = chunks.next(next.value.value, next.value.step);
@@ -56,6 +60,19 @@ export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMess
   }
 }
 
+/**
+ * @param shown one value of each step of the agent that the page shows
+ * @returns false if `later` makes one of them void
+ */
+function addTo(shown: Value[], later: Value): boolean {
+  if (callEndedBy(later, shown.at(-1))) shown.pop();
+  if (shown.some((earlier) => supersedes(later, earlier))) return false;
+  const { step, stepName, value } = later;
+  const isOwn = stepName === agentSteps.model || stepName === agentSteps.ui || stepName.startsWith(agentSteps.ask);
+  if (isOwn && value.type !== "reset-step" && step !== shown.at(-1)?.step) shown.push(later);
+  return true;
+}
+
 /** What the stream has now, without what is void. */
 export async function publishedSoFar(client: Client, { runId }: Turn, signal: AbortSignal): Promise<Value[]> {
   const values: Value[] = [];
@@ -64,11 +81,17 @@ export async function publishedSoFar(client: Client, { runId }: Turn, signal: Ab
   return withoutVoid(values);
 }
 
-async function* valuesOf(client: Client, turn: Turn, signal: AbortSignal): AsyncGenerator<Value> {
+async function* valuesOf(client: Client, turn: Turn, signal: AbortSignal): AsyncGenerator<Value, "ended" | "repaired"> {
   const values = await publishedSoFar(client, turn, signal);
   yield* values;
+  const shown: Value[] = [];
+  for (const value of values) addTo(shown, value);
   const { offset = -1, run } = values.at(-1) ?? {};
-  yield* client.subscribe<UIMessageChunk>(turn.runId, "ui", { signal, from: offset + 1, run });
+  for await (const later of client.subscribe<UIMessageChunk>(turn.runId, "ui", { signal, from: offset + 1, run })) {
+    if (!addTo(shown, later)) return "repaired";
+    yield later;
+  }
+  return "ended";
 }
 
 export const inboxOf = ({ toolCallId }: Asking) => approvalInbox + toolCallId;

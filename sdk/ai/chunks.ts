@@ -2,10 +2,13 @@
  * Turns the values of the stream `ui` into the chunks that a page gets: one message that always has a proper end. No I/O.
  */
 import type { UIMessageChunk } from "ai";
-import { supersedes, type Provenance } from "../../protocol/streams.js";
-import { pieceType } from "./names.js";
+import { supersedes } from "../../protocol/streams.js";
+import type { Published } from "../client.js";
+import { agentSteps, pieceType } from "./names.js";
 import { answerId } from "./posts.js";
 import { Progress, type Asking } from "./progress.js";
+
+export type Value = Published<UIMessageChunk>;
 
 export interface Turn {
   /** The name that the page has given it. */
@@ -18,23 +21,30 @@ export interface Turn {
 }
 
 /**
- * Drops what a retry or a reset of the run has made void. An attempt that begins with `reset-step` takes back its
- * predecessor by itself, and a page may have read that already, so both stay. So do the preliminary results of a tool,
- * which its next result replaces.
+ * Drops what a retry or a reset of the run has made void. A failed attempt of a model call stays, because a page may have
+ * read it already: `reset-step` takes it back, and with `abort` it is the end of the answer. So do the preliminary results
+ * of a tool, which its next result replaces.
  */
-export function withoutVoid<T extends Provenance & { readonly value: UIMessageChunk }>(values: readonly T[]): T[] {
+export function withoutVoid(values: readonly Value[]): Value[] {
   const attempts = new Map<string, number>();
-  let kept: T[] = [];
+  let kept: Value[] = [];
   for (const later of values) {
     const isAgain = later.attempt > (attempts.get(later.step) ?? Infinity) && later.value.type !== "reset-step";
+    const voidsMore = later.voids?.some((op) => op !== callEndedBy(later, kept.at(-1)));
     // Workers of 0.2.0 name no step.
-    const mayVoid = later.step !== "" && (isAgain || later.voids);
+    const mayVoid = later.step !== "" && (isAgain || voidsMore);
     if (mayVoid && kept.some((earlier) => supersedes(later, earlier) && !("preliminary" in earlier.value)))
       kept = kept.filter((earlier) => !supersedes(later, earlier));
     attempts.set(later.step, later.attempt);
     kept.push(later);
   }
   return kept;
+}
+
+/** The step of the model call whose unfinished attempt `later` ends. */
+export function callEndedBy({ value: { type } }: Value, previous: Value | undefined): string | undefined {
+  const isEnding = type === "reset-step" || type === "abort";
+  return isEnding && previous?.stepName === agentSteps.model ? previous.step : undefined;
 }
 
 export class Chunks {
