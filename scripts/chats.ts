@@ -9,6 +9,8 @@ import { reportOf, shrink } from "../tools/chats/report.js";
 import { judge, ruleNames } from "../tools/chats/rules.js";
 import { choiceFlag, numberFlag, parseFlags } from "./flags.js";
 
+/** A long run prints its count after so many seeds. */
+const seedsPerCount = 25;
 const usage = `usage: npm run chats -- [flags]
 
   --from N   first seed (1)
@@ -42,8 +44,9 @@ async function playMany(): Promise<void> {
     const verdict = judge(await play(drawCase(seed)));
     for (const [name, sentence] of verdict) say(`--seed ${seed} --rule ${name}: ${sentence}`);
     if (verdict.size > 0) broken += 1;
+    const played = seed - first + 1;
+    if (played % seedsPerCount === 0 || played === count) say(`${broken} of ${played} seeds break a rule`);
   }
-  say(`${broken} of ${count} seeds break a rule`);
   if (broken > 0) process.exitCode = 1;
 }
 
