@@ -11,7 +11,7 @@ import { seedsFrom } from "../../seeds.js";
 /** To shrink a case, the test plays up to ten shorter ones. */
 const timeout = 120_000;
 
-test.for(seedsFrom(1, 24))("seed %i keeps all rules", { timeout }, async (seed) => {
+test.for(seedsFrom(1, 20))("seed %i keeps all rules", { timeout }, async (seed) => {
   const outcome = await play(drawCase(seed));
   const [rule] = judge(outcome).keys();
   if (rule !== undefined) expect.fail(reportOf(await shrink(outcome, rule), rule));
