@@ -1,32 +1,66 @@
 /**
- * Whether `prepareStep` has changed a context, in a form for the journal.
+ * How `prepareStep` has changed a context, in a form for the journal.
  *
- * A context often has keys and connections. So nothing of it is stored, and a changed one is only marked as `live`.
+ * A context often has keys and connections. So only changed members are stored. A member that may be secret, or that JSON
+ * cannot hold, is only marked as `live`.
  */
 import { copyOf } from "../values/json.js";
 import { isRecord } from "../values/options.js";
+import { withoutSecrets } from "./model-errors.js";
 import { isPlainObject, isStorable } from "./plain.js";
 
 export type ContextChange =
-  | { readonly is: "same" | "live" }
-  // Only workers of 0.4.0 write these.
+  | { readonly is: "same" }
+  | { readonly is: "live" }
   | { readonly is: "value"; readonly value?: unknown }
   | { readonly is: "object"; readonly members: readonly (readonly [name: string, change: ContextChange])[] };
 
-/** Deeper objects that JSON cannot hold are compared by identity. */
-const depthMax = 4;
-
-/** The parts of a context, for a comparison. They stay as they are if `prepareStep` changes the context in place. */
-export function snapshotOf(context: unknown, depthLeft = depthMax): unknown[] {
-  if (isStorable(context)) return [JSON.stringify(context)];
-  if (depthLeft === 0 || !isPlainObject(context)) return [context];
-  return Object.entries(context).flatMap(([name, member]) => [name, ...snapshotOf(member, depthLeft - 1)]);
+/** A context as it was. It stays so if `prepareStep` changes the context in place. */
+export interface Snapshot {
+  readonly members?: ReadonlyMap<string, Snapshot>;
+  /** The JSON of the value, or the value itself if it has none. */
+  readonly mark?: unknown;
 }
 
-export function contextChange(before: readonly unknown[], context: unknown): ContextChange {
-  const after = snapshotOf(context);
-  const isSame = after.length === before.length && after.every((part, at) => Object.is(part, before[at]));
-  return { is: isSame ? "same" : "live" };
+/** Deeper objects are compared and stored as a whole. */
+const depthMax = 4;
+
+export function snapshotOf(context: unknown, depthLeft = depthMax): Snapshot {
+  if (depthLeft === 0 || !isPlainObject(context)) return { mark: markOf(context) };
+  const members = Object.entries(context).map(([name, member]) => [name, snapshotOf(member, depthLeft - 1)] as const);
+  return { members: new Map(members) };
+}
+
+function markOf(value: unknown): unknown {
+  return isStorable(value) ? JSON.stringify(value) : value;
+}
+
+/** A member with such a name has a secret, unless it is a number or a flag. */
+const secretMember = /"[^"]*(key|secret|token|passw|credential|auth|cookie|jwt|session)[^"]*":["[{]/i;
+
+function seemsSecret(name: string, value: unknown): boolean {
+  const json = JSON.stringify({ [name]: value });
+  return secretMember.test(json) || withoutSecrets(json) !== json;
+}
+
+/** @param isStored whether a changed member that seems not to be secret is stored */
+export function contextChange(
+  before: Snapshot | undefined,
+  after: unknown,
+  isStored: boolean,
+  name = "",
+): ContextChange {
+  if (before?.members && isPlainObject(after)) {
+    const known = before.members;
+    const members = Object.entries(after).map(
+      ([member, one]) => [member, contextChange(known.get(member), one, isStored, `${name}.${member}`)] as const,
+    );
+    const isSame = members.length === known.size && members.every(([, change]) => change.is === "same");
+    return isSame ? { is: "same" } : { is: "object", members };
+  }
+  if (before && !before.members && Object.is(before.mark, markOf(after))) return { is: "same" };
+  const isValue = isStored && isStorable(after) && !seemsSecret(name, after);
+  return isValue ? { is: "value", value: copyOf(after) } : { is: "live" };
 }
 
 export function needsLive(change: ContextChange | undefined): boolean {

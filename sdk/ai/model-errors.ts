@@ -89,10 +89,15 @@ export function contextError(thrown: unknown): Failure | undefined {
   return new Failure(message, { code: contextCode });
 }
 
+/** Removes the secrets that have a known form. */
+export function withoutSecrets(text: string): string {
+  return hideSecrets(text)
+    .replace(/\b(Bearer |(?:api[-_]?key|key|token|password|secret)=)[^\s&"']+/gi, "$1…")
+    .replace(/\b(sk-|[rs]k_live_|gsk_|xai-|AIza)[\w*-]{8,}/g, "$1…");
+}
+
 function safeText(message: unknown): string {
-  const text = hideSecrets(typeof message === "string" ? message : "it gave no reason")
-    .replace(/\b(Bearer |(?:api[-_]?key|key|token)=)[^\s&"']+/gi, "$1…")
-    .replace(/\b(sk-|gsk_|xai-|AIza)[\w*-]{8,}/g, "$1…")
+  const text = withoutSecrets(typeof message === "string" ? message : "it gave no reason")
     // The AI SDK appends the data that it could not read.
     .replace(/:? (Value|Text): .*/s, "");
   return text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;

@@ -87,6 +87,11 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   readonly messageId?: string;
   /** Publishes nothing on the stream `ui`. A call that needs an approval still waits for its signal, but no page shows it. */
   readonly silent?: boolean;
+  /**
+   * With false, nothing of the contexts that `prepareStep` returns is stored, and a replay calls it again to get them. By
+   * default that holds only for members that seem to be secret, such as `apiKey`.
+   */
+  readonly storesContexts?: boolean;
 };
 
 /** Tokens, as the provider has counted them. Attempts that failed are not included. */
@@ -135,6 +140,7 @@ const ownKinds: KindsOf<Omit<AgentOptions, keyof ModelSettings>> = {
   toolSteps: record,
   messageId: text,
   silent: flag,
+  storesContexts: flag,
 };
 
 const statuses: readonly unknown[] = ["not-applicable", "approved", "denied", "user-approval"];

@@ -2,7 +2,7 @@
  * What one `streamText` keeps from step to step: the earlier steps, and what `prepareStep` has changed.
  *
  * Here each model call is a `streamText` of its own, perhaps on another worker. So it stores the changes, and later steps
- * apply them again. Contexts stay in memory. All of this runs inside steps.
+ * apply them again. All of this runs inside steps.
  */
 import type { Experimental_SandboxSession, Instructions, ModelMessage, PrepareStepFunction, ToolSet } from "ai";
 import { copyOf } from "../values/json.js";
@@ -84,11 +84,12 @@ export async function prepare(
   round.live.set(start.stepNumber, Promise.resolve(live));
 
   const { messages = given.messages, activeTools, system, instructions = system } = returned ?? {};
+  const { storesContexts = true } = round.options;
   const prepared: Prepared = {
     ...(isOther(instructions, start.instructions) && { instructions }),
     messages: messagesChange(knownMessages(start), { after: messages }),
-    toolsContext: contextChange(before.toolsContext, live.toolsContext),
-    runtimeContext: contextChange(before.runtimeContext, live.runtimeContext),
+    toolsContext: contextChange(before.toolsContext, live.toolsContext, storesContexts),
+    runtimeContext: contextChange(before.runtimeContext, live.runtimeContext, storesContexts),
     ...(activeTools && { activeTools }),
     ...(returned?.experimental_sandbox && { hasSandbox: true }),
   };

@@ -3,7 +3,7 @@
  */
 import type { UIMessageChunk } from "ai";
 import type { Json } from "../../protocol/answers.js";
-import { closedChannelOf, errorOf } from "../../protocol/format.js";
+import { closedChannelOf, errorOf, readAs } from "../../protocol/format.js";
 import { stepNameIn } from "../../protocol/operation.js";
 import type { JournalEntry, Stored } from "../../protocol/run.js";
 import type { Client } from "../client.js";
@@ -117,7 +117,7 @@ function isOfTool(entry: JournalEntry): boolean {
 
 /** The result of a step or of an activity. Undefined if it has failed. */
 export async function resultIn({ access, signal }: Reader, entry: JournalEntry | undefined): Promise<Result> {
-  if (entry === undefined || "lost" in entry) return undefined;
+  if (entry === undefined || readAs(entry, "step")?.result?.lost !== undefined) return undefined;
   const whole: unknown = await read(codingOf(access, { signal }), entry as unknown as Json);
   const stored = (whole as { readonly data?: Stored }).data ?? (whole as Stored);
   return stored.value === undefined ? undefined : { value: restore(stored) };

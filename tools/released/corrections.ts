@@ -5,7 +5,7 @@ import { testsOf, type Tests } from "./verdict.js";
 
 export interface Correction {
   /** What the release did wrong. Nothing else justifies another result. */
-  readonly kind: "lost data" | "repeated an effect" | "hung" | "stored a secret" | "contradicted its manual";
+  readonly kind: "lost data" | "repeated an effect" | "hung" | "contradicted its manual";
   readonly why: string;
   readonly tests: readonly Tests[];
 }
@@ -120,16 +120,6 @@ export const corrections: readonly Correction[] = [
     why: "A stream of Chat Completions without `finish_reason` and `[DONE]` was stored as the whole answer. It is now retried.",
     tests: testsOf("0.4.0", {
       "python/tests/test_workflow_agents.py": ["test_a_model_of_chat_completions_streams_too"],
-    }),
-  },
-  {
-    kind: "stored a secret",
-    why: "The journal had the contexts of `prepareStep`, with their keys. After a replay it is now called again to get them.",
-    tests: testsOf("0.4.0", {
-      "test/sdk/ai/options.test.ts": [
-        "what prepareStep has changed survives a replay",
-        "after a replay, prepareStep gives again what JSON cannot hold",
-      ],
     }),
   },
 ];

@@ -28,7 +28,7 @@ async function replayed(options: Partial<AgentOptions>) {
   return { contexts, model, stored };
 }
 
-test("after a replay, the messages of prepareStep are stored, and it gives its context again", async () => {
+test("what prepareStep has changed survives a replay, and the rest is not stored", async () => {
   let prepared = 0;
   const history: ModelMessage[] = ["forgotten", "a long history"].map((content) => ({ role: "user", content }));
   const connection = new Map();
@@ -41,14 +41,27 @@ test("after a replay, the messages of prepareStep are stored, and it gives its c
       return stepNumber === 0 ? { toolsContext: { look }, messages: marked, instructions: "Later" } : undefined;
     },
   });
-  const expected = ["tenant 1", "tenant 3"].map((tenant) => ({ tenant, key: "a secret", connection }));
-  expect([prepared, contexts]).toEqual([4, expected]);
+  const context = { tenant: "tenant 1", key: "a secret", connection };
+  expect([prepared, contexts]).toEqual([3, [context, context]]);
   expect(model.doStreamCalls[2]?.prompt.slice(0, 2)).toMatchObject([
     { role: "system", content: "Later" },
     { content: [{ text: "a long history" }], providerOptions: { acme: { cache: true } } },
   ]);
-  expect(stored).toContain("Later");
-  expect(stored).not.toMatch(/tenant|a secret|a long history/);
+  expect(stored).toContain("tenant 1");
+  expect(stored).not.toMatch(/a secret|a long history/);
+});
+
+test("after a replay, prepareStep gives again what JSON cannot hold, and only that", async () => {
+  let made = 0;
+  const { contexts } = await replayed({
+    toolsContext: { look: {} } as never,
+    prepareStep: ({ stepNumber }) =>
+      stepNumber === 0 ? { toolsContext: { look: { stored: ++made, live: new Set([made]) } } } : undefined,
+  });
+  expect(contexts).toEqual([
+    { stored: 1, live: new Set([1]) },
+    { stored: 1, live: new Set([2]) },
+  ]);
 });
 
 test("a tool that a search has found is still offered after a replay", async () => {

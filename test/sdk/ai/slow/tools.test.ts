@@ -5,7 +5,6 @@ import { z } from "zod";
 import { activityTool, runAgent, stepOf, type AgentOptions } from "../../../../sdk/ai.js";
 import { publishedSoFar } from "../../../../sdk/ai/answer.js";
 import type { Turn } from "../../../../sdk/ai/chunks.js";
-import { changedContext, type ContextChange } from "../../../../sdk/ai/context-change.js";
 import { shownAnswer } from "../../../../sdk/ai/stored-answer.js";
 import { accessOf } from "../../../../sdk/client/access.js";
 import { activity, implement } from "../../../../sdk/sdk.js";
@@ -89,36 +88,37 @@ test.each<[string, string[], Partial<AgentOptions>]>([
   );
 });
 
-test("no secret of prepareStep is stored, and a tool has its context after a replay", async () => {
-  const key = "marked-secret";
-  const contexts: unknown[] = [];
-  const pay = tool({ inputSchema, execute: (_, { context }) => contexts.push(context) });
-  const model = scripted([call("a", "pay")], [call("b", "pay")], say("ok"));
-  const secrets = { toolsContext: { pay: { key } }, runtimeContext: { key }, headers: { key } };
-  const prepared = { ...secrets, providerOptions: { acme: { key } } };
-  const run = await started((p) =>
-    runAgent<ToolSet>(p, {
-      model,
-      prompt: "hi",
-      tools: { pay },
-      toolApproval: { pay: "user-approval" },
-      prepareStep: ({ stepNumber }) => (stepNumber === 0 ? prepared : undefined),
-    }),
-  );
-  const sent: string[] = [];
-  run.cluster.onRequest = ({ body = "" }) => void sent.push(body);
-  for (const id of ["a", "b"]) {
-    await run.cluster.advance("1 min");
-    await run.client.tell(run.id, `approve-${id}`, true);
-  }
-  await run.result();
-  expect(contexts).toEqual([{ key }, { key }]);
-  expect(sent.join()).toContain("toolsContext");
-  expect(sent.join()).not.toContain(key);
-});
-
-test("a context that 0.4.0 has stored is read", () => {
-  const members = { a: { is: "same" }, b: { is: "value", value: 2 }, c: { is: "live" } } as const;
-  const change: ContextChange = { is: "object", members: Object.entries(members) };
-  expect(changedContext(change, { before: { a: 1, gone: 0 }, live: { b: 0, c: 3 } })).toEqual({ a: 1, b: 2, c: 3 });
-});
+test.for([
+  ["apiKey", {}],
+  ["plain", { storesContexts: false }],
+] as const)(
+  "the member %s of prepareStep is not stored with %o, and a tool has it after a replay",
+  async ([name, options]) => {
+    const key = "marked-secret";
+    const contexts: unknown[] = [];
+    const pay = tool({ inputSchema, execute: (_, { context }) => contexts.push(context) });
+    const model = scripted([call("a", "pay")], [call("b", "pay")], say("ok"));
+    const secrets = { toolsContext: { pay: { [name]: key } }, runtimeContext: { [name]: key }, headers: { key } };
+    const prepared = { ...secrets, providerOptions: { acme: { key } } };
+    const run = await started((p) =>
+      runAgent<ToolSet>(p, {
+        model,
+        prompt: "hi",
+        tools: { pay },
+        toolApproval: { pay: "user-approval" },
+        ...options,
+        prepareStep: ({ stepNumber }) => (stepNumber === 0 ? prepared : undefined),
+      }),
+    );
+    const sent: string[] = [];
+    run.cluster.onRequest = ({ body = "" }) => void sent.push(body);
+    for (const id of ["a", "b"]) {
+      await run.cluster.advance("1 min");
+      await run.client.tell(run.id, `approve-${id}`, true);
+    }
+    await run.result();
+    expect(contexts).toEqual([{ [name]: key }, { [name]: key }]);
+    expect(sent.join()).toContain("toolsContext");
+    expect(sent.join()).not.toContain(key);
+  },
+);
