@@ -206,6 +206,9 @@ function* shownSecrets(outcome: Outcome): Iterable<string> {
     if (JSON.stringify(page).includes(secret)) yield `${page.tab} has got the text of a tool's error`;
 }
 
-function* escapes({ history }: Outcome): Iterable<string> {
+/** A bug in the agent pauses its run, and the next message terminates that. */
+function* escapes({ history, atEnd }: Outcome): Iterable<string> {
+  for (const { ID, Status, Error: end } of atEnd.turns)
+    if (Status === "terminated" && end?.Message.includes("new message")) yield `${ID} was paused`;
   for (const { error } of history.all("escape")) yield error instanceof Error ? String(error.stack) : String(error);
 }
