@@ -95,6 +95,8 @@ export interface RunningData extends StoredInput, RunNotes {
   /** `p.since(version)` is false in the loop iteration, or else the run, of the operation `at`. */
   readonly older?: readonly { readonly version: string; readonly at: string }[] | undefined;
   readonly retried?: Retried;
+  /** An earlier run may have had its ID: its start could restart one, or a repair has come before it. Workers up to 0.4 drop it. */
+  readonly mayRepeat?: true;
   /** Why a repair has ended the attempts that ran. It is there until the next commit. */
   readonly interrupted?: string;
   /** A `p.defer` in an earlier epoch has no effect: it belongs to the original of a fork, or has compensated already. */

@@ -45,6 +45,11 @@ export function firstData(
   });
 }
 
+/** A person may still answer a question of the run that this start replaces, so an agent must not ask under the same ID. */
+export function withRestart(data: RunningData, ifEnded: "restart" | undefined): RunningData {
+  return ifEnded === "restart" ? { ...data, mayRepeat: true } : data;
+}
+
 /** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
 export function withTimeLimit(data: RunningData, timeoutMs: number, from: "start" | "definition"): RunningData {
   return { ...withFacts(data, { isExtended: true }), timeoutMs, ...(from === "definition" && { timeoutFrom: from }) };

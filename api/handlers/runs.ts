@@ -1,6 +1,7 @@
 /**
  * `/run`: the routes of docs/api/runs.md. They check the request and call runs/, which makes requests about states and channels.
  */
+import { withRestart } from "../../protocol/start.js";
 import { askWaitMs } from "../../protocol/ask.js";
 import { SlctError } from "../../protocol/errors.js";
 import { ask } from "../../runs/ask.js";
@@ -106,7 +107,9 @@ export const tellRun: RunHandler = async (exchange, service) => {
   if (body.IfEnded != null) checkChange(service, id, "restart");
   const start = startOf(body.Start);
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
-  const how = { run: await newRun(service, id, start), callback: start.Callback, ifEnded: body.IfEnded ?? undefined };
+  const ifEnded = body.IfEnded ?? undefined;
+  const run = await newRun(service, id, start);
+  const how = { run: { ...run, data: withRestart(run.data, ifEnded) }, callback: start.Callback, ifEnded };
   return answer(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
 };
 

@@ -9,6 +9,7 @@ import type { ProcessContext, StepContext } from "../process/context.js";
 import { isOutcome } from "../process/thrown.js";
 import type { OwnContext } from "../process/instance.js";
 import { limitMs } from "../values/duration.js";
+import { repairOf } from "./approval.js";
 import { CallIds, withOwnIds } from "./call-ids.js";
 import { callModel } from "./model.js";
 import { agentSteps } from "./names.js";
@@ -129,7 +130,9 @@ async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): P
     // An activity starts with the commit of this step, so the answer to that would tell of a cancellation too late.
     if (answer.calls.some(({ toolName }) => activityOf(toolNamed(round.options.tools, toolName))))
       await catchUp(step, { isForced: true });
-    return answer.calls.length > 0 || answer.isDeferred ? { ...answer, plan: planOf(round) } : answer;
+    return answer.calls.length > 0 || answer.isDeferred
+      ? { ...answer, plan: { ...planOf(round), ...repairOf(p) } }
+      : answer;
   };
   const options = { ...round.options.modelStep, notes: modelNotes };
   try {

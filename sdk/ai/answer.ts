@@ -94,11 +94,13 @@ async function* valuesOf(client: Client, turn: Turn, signal: AbortSignal): Async
   return "ended";
 }
 
-export const inboxOf = ({ toolCallId }: Asking) => approvalInbox + toolCallId;
+export function inboxOf({ approvalId }: Asking, { approvalSuffix }: Turn): string {
+  return approvalInbox + approvalId.slice(0, approvalId.length - approvalSuffix.length);
+}
 
 /** False as soon as a decision is stored, also if no worker has seen it yet. */
-function waitsFor(run: RunOut, { runId }: Turn, asking: Asking): boolean {
-  const chan = inboxChannel(runId, inboxOf(asking));
+function waitsFor(run: RunOut, turn: Turn, asking: Asking): boolean {
+  const chan = inboxChannel(turn.runId, inboxOf(asking, turn));
   // The names in a record have their namespace.
   return run.Now.some(
     ({ Status, Cases = [] }) => Status === "waiting" && Cases.some(({ Chan }) => Chan?.endsWith(chan)),

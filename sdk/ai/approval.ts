@@ -1,16 +1,18 @@
 /**
  * Asks a person whether a tool call may run: a select between an inbox and a timer.
  */
+import type { UIMessageChunk } from "ai";
 import type { Json } from "../../protocol/answers.js";
-import type { ProcessContext } from "../process/context.js";
+import type { ProcessContext, StepContext } from "../process/context.js";
 import type { OwnContext } from "../process/instance.js";
 import { isRecord } from "../values/options.js";
-import { rememberAsked } from "./call-ids.js";
+import { rememberAsked, withSuffix } from "./call-ids.js";
 import { agentSteps, approvalInbox } from "./names.js";
 import type { Asked } from "./execution.js";
+import { plain } from "./plain.js";
 import type { Slots } from "./slots.js";
-import type { Plan } from "./types.js";
-import { announce, shown } from "./ui.js";
+import type { Call, Plan } from "./types.js";
+import { announce, hidden, shown } from "./ui.js";
 
 export interface Verdict {
   readonly approved: boolean;
@@ -28,28 +30,66 @@ export interface Siblings {
   readonly slots: Slots;
 }
 
+/** A request for approval, as it was last made. */
+interface Question extends Pick<Plan, "repair"> {
+  readonly id: string;
+}
+
+export function repairOf(p: ProcessContext): Pick<Plan, "repair"> {
+  const { retried } = (p as OwnContext).instance.run.data;
+  return retried ? { repair: retried.round } : {};
+}
+
 export async function askPerson(p: ProcessContext, asked: Asked, siblings: Siblings): Promise<Verdict> {
   const { call, round } = asked;
-  const { shownId, toolName, input, approval } = call;
   rememberAsked(p, call);
-  const why = approval?.reason !== undefined && { reason: shown(approval.reason) };
-  const request = { type: "tool-approval-request", approvalId: shownId, toolCallId: shownId, ...why } as const;
-  await announce(p, round.options, [request], { name: agentSteps.ask + toolName, result: input });
-  const verdict = await awaitVerdict(p, asked, siblings);
-  await announce(p, round.options, [{ type: "tool-approval-response", approvalId: shownId, ...verdict }]);
+  await announce(p, round.options, [requestOf(call, call.shownId)], {
+    name: agentSteps.ask + call.toolName,
+    result: call.input,
+  });
+  let question: Question = { ...siblings.plan, id: call.shownId };
+  while (mustAskAgain(p as OwnContext, question)) question = await askAgain(p as OwnContext, asked);
+  const verdict = await awaitVerdict(p, question.id, asked, siblings);
+  await announce(p, round.options, [{ type: "tool-approval-response", approvalId: question.id, ...verdict }]);
   return verdict;
+}
+
+function requestOf({ shownId, approval }: Call, approvalId: string): UIMessageChunk {
+  const why = approval?.reason !== undefined && { reason: shown(approval.reason) };
+  return { type: "tool-approval-request", approvalId, toolCallId: shownId, ...why };
+}
+
+/** A repair can remove a decision and keep its question. The old decision may still be in its inbox, or come once more. */
+function mustAskAgain(p: OwnContext, { repair }: Question): boolean {
+  const recorded = p.recorded();
+  return recorded.hasNext() ? recorded.nextStep() === agentSteps.askAgain : repair !== repairOf(p).repair;
+}
+
+function askAgain(p: OwnContext, { call, round }: Asked): PromiseLike<Question> {
+  p.instance.excludeOlderWorkers();
+  const ask = ({ publish }: StepContext): Question => {
+    const id = withSuffix(call.shownId);
+    if (!round.options.silent) void publish("ui", plain(requestOf(call, id)), { withResult: true });
+    return { id, ...repairOf(p) };
+  };
+  return p.step(agentSteps.askAgain, ask, { notes: hidden });
 }
 
 /**
  * `addToolApprovalResponse` holds a decision back while another call executes. So the person then gets the time again. The
  * agent could not continue meanwhile in any case.
  */
-async function awaitVerdict(p: ProcessContext, { answer, call }: Asked, { plan, slots }: Siblings): Promise<Verdict> {
+async function awaitVerdict(
+  p: ProcessContext,
+  id: string,
+  { answer }: Asked,
+  { plan, slots }: Siblings,
+): Promise<Verdict> {
   const { timeoutMs } = plan;
   for (let waitedMs = 0; ;) {
     const ms = timeoutMs === undefined ? undefined : Math.max(timeoutMs, Math.ceil(waitedMs * extensionPart));
     const cases = {
-      said: p.inbox(approvalInbox + call.shownId),
+      said: p.inbox(approvalInbox + id),
       ...(ms !== undefined && { late: p.after(`${ms}ms`) }),
     };
     const got = await p.select(cases, { choice: "order" });

@@ -18,6 +18,10 @@ const askedMax = 16;
 const usable = /^[\w.:-]{1,80}$/;
 const suffixBytes = 6;
 
+export function withSuffix(id: string): string {
+  return `${id}-${randomHex(suffixBytes)}`;
+}
+
 /** For each agent that runs at the moment, the IDs of its calls. */
 const agentsOf = new WeakMap<Instance, Set<Set<string>>>();
 
@@ -59,7 +63,7 @@ export class CallIds {
       const stem = usable.test(id) ? id : "call";
       const keepsId = !isRepeated && stem === id && this.#isUnused(id);
       if (keepsId) this.#ownIds.add(id);
-      this.#latest.set(id, keepsId ? id : `${stem}-${randomHex(suffixBytes)}`);
+      this.#latest.set(id, keepsId ? id : withSuffix(stem));
     }
     if (isWhole) this.#complete.add(id);
   }
@@ -68,11 +72,12 @@ export class CallIds {
     return this.#latest.get(id) ?? id;
   }
 
-  /** A retry, a reset and a fork make a run forget some of its questions. */
+  /** A retry, a reset and a fork make a run forget some of its questions, and a new run knows none of an earlier one. */
   #isUnused(id: string): boolean {
     const { instance } = this.#p;
     const asked = askedIn(this.#p);
     const isOfOtherAgent = [...(agentsOf.get(instance) ?? [])].some((ids) => ids !== this.#ownIds && ids.has(id));
-    return instance.run.data.retried === undefined && !isOfOtherAgent && asked.length < askedMax && !asked.includes(id);
+    const { retried, mayRepeat } = instance.run.data;
+    return (retried ?? mayRepeat) === undefined && !isOfOtherAgent && asked.length < askedMax && !asked.includes(id);
   }
 }

@@ -36,7 +36,7 @@ export async function decide(reader: Reader, turn: Turn, decisions: readonly Dec
     const said = { approved, ...(reason !== undefined && { reason }) };
     // Of two decisions about one question, only the first is stored.
     const { requestId } = question;
-    await client.tell(turn.runId, inboxOf(question), said, { requestId, signal }).catch(unless("ended"));
+    await client.tell(turn.runId, inboxOf(question, turn), said, { requestId, signal }).catch(unless("ended"));
   }
   return Math.max(...decided.map(({ question }) => question.from));
 }
@@ -55,6 +55,7 @@ async function questionsOf({ client, signal }: Reader, turn: Turn): Promise<Map<
     if (chunk.type === "tool-approval-request") {
       const { approvalId, toolCallId } = chunk;
       const asked = { approvalId, toolCallId, call: calls.get(toolCallId), requestId: `decision-${run}-${offset}` };
+      for (const [id, earlier] of questions) if (earlier.toolCallId === toolCallId) questions.delete(id);
       questions.set(approvalId, { ...asked, from, hasHeldAnswer: false, isOpen: true });
     }
     const answered = chunk.type === "tool-approval-response" && questions.get(chunk.approvalId);

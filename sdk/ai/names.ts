@@ -13,6 +13,8 @@ export const agentSteps = {
   tool: "tool ",
   /** The name of the tool follows. The result is the input of the call that waits for its approval. */
   ask: questionStep,
+  /** After a repair that has kept a request for approval and not its decision. The result has the new ID. */
+  askAgain: "~ask again",
   convert: "~toModelOutput",
   ui: "~ui",
   // These follow an error. With their own names, a retry of the run does not take them for the steps that come instead.

@@ -68,7 +68,7 @@ export async function answerCall(p: ProcessContext, asked: Asked, siblings: Sibl
 
 /** Nothing else stops a branch that has begun after the cancellation, because it counts as a cleanup. */
 function stopIfCancelled({ signal, instance }: OwnContext): void {
-  if (signal.aborted) excludeOlderWorkers(instance.run);
+  if (signal.aborted) instance.excludeOlderWorkers();
   signal.throwIfAborted();
 }
 

@@ -58,6 +58,8 @@ export interface Plan {
   /** The time for a person to decide. Absent: there is no limit. */
   readonly timeoutMs?: number;
   readonly isLast: boolean;
+  /** The last repair of the run before this answer, if it had one. */
+  readonly repair?: number;
 }
 
 export interface Call {

@@ -1,6 +1,7 @@
 /**
  * Signals and requests of a client: it checks a value with its schema, and sends it to a run.
  */
+import { withRestart } from "../../protocol/start.js";
 import type { Json } from "../../protocol/answers.js";
 import { askWaitMs, type Answer } from "../../protocol/ask.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
@@ -116,7 +117,7 @@ export function inboxCalls(access: Access) {
       const { id: key, ifEnded, callback: URI, requestId, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
       const id = processId(process.name, key);
-      const data = newData(process, access.newSeed(), copyOfInput(input));
+      const data = withRestart(newData(process, access.newSeed(), copyOfInput(input)), ifEnded);
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
       const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };

@@ -1,6 +1,7 @@
 /**
  * Calls about processes: start, await, cancel, and settle their promises.
  */
+import { withRestart } from "../../protocol/start.js";
 import type { Json, StateOut } from "../../protocol/answers.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
 import { collectCalls } from "./collect.js";
@@ -137,7 +138,7 @@ function starts(access: Access) {
     const id = processId(process.name, key, process.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
     const link = (options as { readonly [historyOption]?: HistoryLink })[historyOption];
-    const first = newData(process, newSeed(), copyOfInput(input));
+    const first = withRestart(newData(process, newSeed(), copyOfInput(input)), ifEnded);
     const data = { ...first, ...(link && { input: link }), ...(request !== undefined && { request }) };
     const headers = { ...options.headers };
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };

@@ -80,7 +80,7 @@ export class Execution implements RemoteCode {
       Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
       ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
       ...(isUnaccepted(run) && { Unaccepted: true as const }),
-      ...(run.data.retried && { Retried: true as const }),
+      ...((run.data.retried ?? run.data.mayRepeat) && { Retried: true as const }),
     };
     this.#emit({ Start }, this.#branches.main);
   }

@@ -53,6 +53,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(timeoutFrom && { timeoutFrom }),
     ...(retried && { retried }),
+    ...(run.data.mayRepeat && { mayRepeat: true }),
     ...(defersFrom !== undefined && { defersFrom }),
     ...(run.aborted.size > 0 && { aborted: [...run.aborted.values()] }),
     ...(run.older.length > 0 && { older: run.older }),

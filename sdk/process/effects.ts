@@ -79,6 +79,7 @@ function begin<Input, Output>(
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
       ...(childKeys?.[op]?.below && { childKeys: childKeys[op].below }),
       ...(callers.length > 0 && { callers }),
+      ...(key !== undefined && !process.task && (retried ?? run.data.mayRepeat) && { mayRepeat: true as const }),
       // An object outlives the message that has made it.
       ...(!("eager" in process) && { parent: settings.id }),
       ...(scope.inLoop && { inLoop: { op, ...(key !== undefined && { isNamed: true as const }) } }),

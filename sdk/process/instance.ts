@@ -65,6 +65,8 @@ export interface OwnContext extends LoopContext {
 
 /** What the journal has at the next operations of a `p`: see recorded.ts. */
 export interface Recorded {
+  /** Whether the next operation has begun before. */
+  hasNext(): boolean;
   /** The name of the step that is the next operation, if it has begun before. */
   nextStep(): string | undefined;
   /**

@@ -10,6 +10,7 @@ import type { Instance, Recorded } from "./instance.js";
 export function recorded(scope: Scope, instance: Instance): Recorded {
   const { run } = instance;
   return {
+    hasNext: () => operationAhead(run, scope, 1) !== undefined,
     nextStep: () => {
       const next = operationAhead(run, scope, 1);
       return next?.kind === "step" ? next.name : undefined;

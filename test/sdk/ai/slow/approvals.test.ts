@@ -100,6 +100,37 @@ test("a reset to the question asks again, and takes a second decision of the pag
   await vi.waitFor(() => expect(executed).toEqual(["refund 5", "refund 5"]));
 });
 
+test.for([false, true])(
+  "a reset before the decision asks again under a new ID, with dropSignals %s",
+  async (dropSignals) => {
+    const { cluster, client, executed, open } = shop([call("a", "look"), refund(5)]);
+    const first = await open();
+    await first.sendMessage({ text: "Refund" });
+    await Promise.all([1, 2].map(() => client.tell(turn, "approve-call_0", true)));
+    await cluster.untilQuiescent();
+    await client.reset(turn, "tool look", { dropSignals });
+    await cluster.untilQuiescent();
+    expect(executed).toEqual(["look", "refund 5", "look"]);
+
+    const second = await open();
+    await second.durable.decide(second, await questionOn(second));
+    await vi.waitFor(() => expect([second.status, partsOf(second).at(-1)]).toEqual(["ready", "Done."]));
+    expect(executed).toEqual(["look", "refund 5", "look", "refund 5"]);
+  },
+);
+
+test("a run that takes the ID of an earlier one does not ask under the same ID", async () => {
+  const { cluster, client, executed } = shop([refund(5)], [refund(5000)]);
+  const messages = [{ id: "m", role: "user", parts: [{ type: "text", text: "Refund" }] }];
+  const { id } = await client.start("chat", messages, { id: "1" });
+  await cluster.untilQuiescent();
+  await client.terminate(id);
+  await client.start("chat", messages, { id: "1", ifEnded: "restart" });
+  await client.tell(id, "approve-call_0", true);
+  await cluster.untilQuiescent();
+  expect([executed, await inboxesOf(client, id)]).toEqual([[], [expect.stringMatching(/^approve-call_0-/)]]);
+});
+
 test("a page that shows another input under the same ID is refused", async () => {
   const { client, cluster, executed, open } = shop([refund(5)], [refund(5000)]);
   const [old, other] = [await open(), await open()];
