@@ -5,7 +5,6 @@
  * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
 import type { Tool, UIMessageChunk } from "ai";
-import { excludeOlderWorkers } from "../interpreter/for-code.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import type { OwnContext } from "../process/instance.js";
 import { toBase64 } from "../values/bytes.js";
