@@ -70,7 +70,9 @@ export async function storedEnds(reader: Reader, { runId }: Turn, chunks: Chunks
   const ends: UIMessageChunk[] = [];
   for (const [toolCallId, step] of running) {
     const entries = calls.find(({ shownId }) => shownId === toolCallId)?.entries ?? [];
-    if (isAborted(journal, step) && !chunks.ofProvider.has(toolCallId) && !entries.some(hasBegun))
+    // A tool begins only when the answer of the model is stored. A repair may have removed that answer since.
+    const isUnanswered = seen.run?.retried === undefined && endsBefore(journal, step);
+    if ((isUnanswered || isAborted(journal, step)) && !chunks.ofProvider.has(toolCallId) && !entries.some(hasBegun))
       ends.push({ type: "tool-output-error", toolCallId, errorText: stopped });
   }
   for (const call of calls) {
@@ -104,6 +106,12 @@ export async function outputOf(reader: Reader, { entries }: StoredCall, deadline
 function isAborted(journal: readonly JournalEntry[], step: string): boolean {
   const scopeOf = (op: string) => op.replace(/\d+$/, "");
   return journal.some(({ op, is }) => stepNameIn(is) === agentSteps.abort && scopeOf(op) === scopeOf(step));
+}
+
+/** Whether the journal has the operation before this step, and not the step itself. */
+function endsBefore(journal: readonly JournalEntry[], step: string): boolean {
+  const before = step.replace(/\d+$/, (last) => String(Number(last) - 1));
+  return journal.some(({ op }) => op === before) && !journal.some(({ op }) => op === step);
 }
 
 function hasBegun(entry: JournalEntry): boolean {
