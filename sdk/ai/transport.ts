@@ -119,7 +119,11 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
       turn: turnOfAnswer(message.id),
       decisions,
     });
-    void this.#showDecision(chat, id, options);
+    // A message that was sent meanwhile has ended this answer, and shows that itself.
+    const { posted, state } = this.#chat(chat.id);
+    void posted.then(async () => {
+      if (!state.lastTurn || state.lastTurn === turnOfAnswer(message.id)) await this.#showDecision(chat, id, options);
+    });
   }
 
   /** The stream of an answer ends when the run waits only for decisions, which may have been just before this one. */
