@@ -110,6 +110,10 @@ def trigger_schedule(
     `bad_request` if it is not a past time of the schedule.
     """
     id: str | None
+    # A trigger whose answer the client cannot decode would seem to fail, although it has started its run.
+    data = ((yield from _state_of(caller, name)) or {}).get("Data") or {}
+    if "codec" in data:
+        caller.codecs.decode_envelope(data)
     if at is None:
         id = yield from _ask(caller, name, "trigger", None, timeout)
         return id

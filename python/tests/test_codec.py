@@ -8,6 +8,10 @@ import pytest
 import slct
 from programs import ROOT
 from slct._codecs import Codecs, shown_error, stored_error
+from slct._interceptors import Hooks
+from slct._request import Answer
+from slct._runs import Caller
+from slct._schedules import trigger_schedule
 
 SHARED = json.loads((ROOT / "test/sdk/codec/vectors.json").read_text())
 KEY = bytes.fromhex(SHARED["key"])
@@ -53,3 +57,11 @@ def test_the_error_names_the_missing_package(monkeypatch):
     monkeypatch.setitem(sys.modules, "cryptography.hazmat.primitives.ciphers.aead", None)
     with pytest.raises(ImportError, match="pip install cryptography"):
         slct.encrypted(KEY)
+
+
+def test_a_trigger_without_the_codec_of_its_schedule_starts_nothing():
+    call = trigger_schedule(Caller("", Hooks(()).client, codecs=Codecs(None)), "nightly")
+    assert next(call).method == "GET"
+    state = {"Status": "waiting", "Data": {"codec": "aes-gcm:1", "bytes": ""}}
+    with pytest.raises(slct.SlctError, match="hides a value"):
+        call.send(Answer(200, state, None, 0, False))
