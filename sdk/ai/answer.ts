@@ -44,7 +44,7 @@ export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMess
       if (blockers.length > 0) arrived.abort();
       if (next === "blocked") return;
       if (next === "paused") return void (yield { type: "error", errorText: paused });
-      if (next.done && next.value === "repaired") return yield { type: "error", errorText: repaired };
+      if (next.done && next.value === "repaired") return void (yield { type: "error", errorText: repaired });
       if (next.done) break;
       count = next.value.offset + 1;
       const chunk = chunks.next(next.value.value, next.value.step);

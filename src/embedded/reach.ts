@@ -3,13 +3,14 @@
  */
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { isOlder } from "../../protocol/serves.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import { claimOf, namesNoOptions, type Wanted } from "./claim.js";
 import { openConnection, type Connection } from "./connection.js";
 import { readEndpoint, type Endpoint } from "./endpoint-file.js";
 import { fileNames, hasOtherOwner, isDiskFull, withOwnAdvice } from "./folder.js";
 import { launch, type Launched } from "./launch.js";
-import type { Settings } from "./settings.js";
+import { hasBucket, type Settings } from "./settings.js";
 
 export interface Manner {
   /** The settings of the first node that this program has used. */
@@ -34,7 +35,7 @@ export async function reach(wanted: Wanted, { taken, replaces, deferMs }: Manner
   const failure = (what: string) =>
     new SlctError("unreachable", `The node of ${dir} ${what}. Its log: ${join(dir, fileNames.log)}`);
   replaces &&= !isForeign;
-  if (replaces && namesNoOptions(wanted)) replaces = await isStaleAndIdle(dir, claim);
+  if (replaces && namesNoOptions(wanted) && !isUpgrade(wanted)) replaces = await isStaleAndIdle(dir, claim);
   let isLocked = false;
   for (let waitMs: number = pauseMs.first; leftMs() > 0; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
     const { main } = installation;
@@ -56,7 +57,13 @@ export async function reach(wanted: Wanted, { taken, replaces, deferMs }: Manner
   throw failure(`did not start within ${startMsMax / 1000} s${isLocked ? holder : ""}`);
 }
 
-/** A program without options replaces only a node whose code or files have changed, and that no other program keeps. */
+/** A program may need what only its own release has. But without options it may lack the credentials of the node's bucket. */
+function isUpgrade({ dir, installation }: Wanted): boolean {
+  const node = readEndpoint(dir);
+  return node !== undefined && isOlder(node.release, installation.release) && !hasBucket(node.settings);
+}
+
+/** Otherwise a program without options replaces only a node whose code or files have changed, and that no other program keeps. */
 async function isStaleAndIdle(dir: string, claim: (node: Endpoint) => string | undefined): Promise<boolean> {
   const node = readEndpoint(dir);
   if (node === undefined || [undefined, node.fingerprint].includes(claim(node))) return false;

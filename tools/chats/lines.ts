@@ -38,7 +38,10 @@ export function linesOfPart(part: Part): Line[] {
       return [{ name, end: endOfError(part.errorText) }];
     case "output-denied":
       return [{ name, end: "not executed" }];
-    default:
+    case "input-streaming":
+    case "input-available":
+    case "approval-requested":
+    case "approval-responded":
       return [{ name, end: part.state }];
   }
 }

@@ -120,7 +120,12 @@ class Play {
         return history.note(`a setting of the model is now ${model.hasWrongSetting ? "wrong" : "right"}`);
       case "wait":
         return;
-      default:
+      case "retry":
+      case "retry all":
+      case "reset":
+      case "fork":
+      case "terminate":
+      case "cancel":
         return stage.begin(operate(stage, action.do, action));
     }
   }

@@ -164,7 +164,7 @@ function* differentRequest({ atEnd, lastRequests }: Outcome): Iterable<string> {
   const { messages, error } = atEnd.reloaded;
   // A failed answer has no mark, so only its first request must be whole.
   const request = lastRequests.at(error === undefined ? -1 : 0);
-  if (request === undefined) return yield "the last message has not reached the model";
+  if (request === undefined) return void (yield "the last message has not reached the model");
   const before = messages.slice(0, messages.findLastIndex(({ role }) => role === "user") + 1);
   const leftOut = leftOutOf(messages.slice(before.length), before);
   const shown = textOf(linesOfPage(before).filter(({ name }) => !leftOut.has(name)));

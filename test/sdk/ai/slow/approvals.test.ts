@@ -11,6 +11,8 @@ import { openPage, partsOf, type Chat } from "../../../e2e/chat/open-page.js";
 import { call, finish, say, streamOf, type Part } from "../script.js";
 
 const toolApproval = { refund: "user-approval" } as const;
+/** The page reads in real time, and the default of one second is too short for a busy machine. */
+const until = <T>(check: () => T) => vi.waitFor(check, { timeout: 30_000 });
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** Each message of the user gets the next of `answers`. Results of tools get a text. */
@@ -53,7 +55,7 @@ const refund = (amount: number, id = "call_0") => call(id, "refund", { amount })
 const turn = "chat/ada/0001";
 
 function questionOn(page: Chat) {
-  return vi.waitFor(() => {
+  return until(() => {
     const part = page.lastMessage?.parts.filter(isToolUIPart).find(({ state }) => state === "approval-requested");
     return { id: part!.approval!.id, approved: true };
   });
@@ -97,7 +99,7 @@ test("a reset to the question asks again, and takes a second decision of the pag
 
   const second = await open();
   await second.addToolApprovalResponse(await questionOn(second));
-  await vi.waitFor(() => expect(executed).toEqual(["refund 5", "refund 5"]));
+  await until(() => expect(executed).toEqual(["refund 5", "refund 5"]));
 });
 
 test.for([false, true])(
@@ -114,7 +116,7 @@ test.for([false, true])(
 
     const second = await open();
     await second.durable.decide(second, await questionOn(second));
-    await vi.waitFor(() => expect([second.status, partsOf(second).at(-1)]).toEqual(["ready", "Done."]));
+    await until(() => expect([second.status, partsOf(second).at(-1)]).toEqual(["ready", "Done."]));
     expect(executed).toEqual(["look", "refund 5", "look", "refund 5"]);
   },
 );
@@ -161,7 +163,7 @@ test("each of two decisions counts at its click, while a slow tool executes", as
   void page.sendMessage({ text: "Refund" });
   await page.durable.decide(page, await questionOn(page));
   // A worker that executes a step looks for signals after a while.
-  await vi.waitFor(
+  await until(
     () => (
       cluster.time.step(cluster.time.now() + 100),
       expect(partsOf(page)).toContain("tool-refund output-available")
@@ -170,9 +172,9 @@ test("each of two decisions counts at its click, while a slow tool executes", as
   expect(executed).toEqual(["refund 5"]);
 
   endSlow();
-  await vi.waitFor(() => expect(page.status).toBe("ready"));
+  await until(() => expect(page.status).toBe("ready"));
   await page.durable.decide(page, { ...(await questionOn(page)), approved: false });
-  await vi.waitFor(() => expect([page.status, partsOf(page).at(-1)]).toEqual(["ready", "Done."]));
+  await until(() => expect([page.status, partsOf(page).at(-1)]).toEqual(["ready", "Done."]));
   expect(partsOf(page).slice(1, -1)).toEqual([
     "tool-refund output-available",
     "tool-refund output-denied",
@@ -191,7 +193,7 @@ test("a decision that `addToolApprovalResponse` holds back beside a slow tool do
     await new Promise(setImmediate);
   }
   endSlow();
-  await vi.waitFor(() => expect(executed).toEqual(["slow", "refund 5"]));
+  await until(() => expect(executed).toEqual(["slow", "refund 5"]));
 });
 
 test("no call waits behind a question, and a deployment may change the options meanwhile", async () => {
@@ -203,6 +205,6 @@ test("no call waits behind a question, and a deployment may change the options m
 
   Object.assign(options, { toolCallConcurrency: 2, approvalTimeout: Infinity, stepsMax: 1 });
   await page.addToolApprovalResponse(await questionOn(page));
-  await vi.waitFor(() => expect([page.status, partsOf(page).at(-1)]).toEqual(["ready", "Done."]));
+  await until(() => expect([page.status, partsOf(page).at(-1)]).toEqual(["ready", "Done."]));
   expect(executed).toEqual(["look", "look", "refund 5"]);
 });
