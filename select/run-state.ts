@@ -6,7 +6,7 @@ import type { Raw, State } from "./types.js";
 
 const decoder = new TextDecoder();
 
-/** Whether a worker may keep the state in memory between two hand-outs. The worker of a task reads it anew each time. */
+/** Whether a worker may keep the state in memory between two hand-outs. The worker of a task reads it again each time. */
 export function isWorkflowRun({ selects, resumeOn }: State, data: Raw | undefined): boolean {
   const isRun = resumeOn === cancelSelect || selects.some(({ id }) => id === cancelSelect);
   return isRun && !isTask(data);

@@ -16,7 +16,7 @@ import { StoreError, type ObjectStore } from "../objects/store.js";
 import type { Config } from "./config.js";
 
 export interface Guarded extends Config {
-  /** Makes the folders, also if this node does not use them yet. Call it when the node has its directory. */
+  /** Creates the folders, even if this node does not use them yet. Call it after the data directory exists. */
   readonly makeFolders: () => void;
 }
 

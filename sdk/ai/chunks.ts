@@ -22,8 +22,8 @@ export interface Turn {
 
 /**
  * Drops what a retry or a reset of the run has made void. A failed attempt of a model call stays, because a page may have
- * read it already: `reset-step` takes it back, and with `abort` it is the end of the answer. So do the preliminary results
- * of a tool, which its next result replaces.
+ * read it already: `reset-step` takes it back, and with `abort` it is the end of the answer. The preliminary results
+ * of a tool stay too, because its next result replaces them.
  */
 export function withoutVoid(values: readonly Value[]): Value[] {
   const attempts = new Map<string, number>();

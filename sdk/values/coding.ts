@@ -38,7 +38,7 @@ export interface Coding {
   readonly histories?: Histories | undefined;
   readonly recent?: RecentValues | undefined;
   readonly options?: TransferOptions;
-  /** A larger value is not read, and its reference stays. So does a value that a codec has written. Only a host sets it. */
+  /** The reader keeps the reference of a larger value, and of one that a codec has written. Only a host sets it. */
   readonly readBytesMax?: number | undefined;
 }
 

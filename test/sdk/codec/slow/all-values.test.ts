@@ -156,7 +156,7 @@ const uses: Record<string, [(client: Client) => Promise<unknown>, unknown]> = {
   ],
 };
 
-/** @returns the paths of the requests that have the secret, which fill up as the test goes on */
+/** @returns a list that gets the path of each later request that contains the secret */
 function watchRequests(): string[] {
   const leaks: string[] = [];
   cluster.onRequest = ({ path, body = "" }) => {
