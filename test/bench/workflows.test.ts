@@ -5,7 +5,9 @@ import { growth } from "../../tools/bench/runs/kept-runs.js";
 import { multiples } from "../../tools/bench/runs/workflows.js";
 import {
   advance,
+  cartAfter,
   childPageLength,
+  orderResult,
   stepPageLength,
   type Engine,
   type Input,
@@ -29,6 +31,12 @@ function engine(times: number): Engine {
     failed: new Promise(() => undefined),
     stop: () => Promise.resolve(),
     chain: (_, { seed, count }) => Promise.resolve(after(seed, count)),
+    poll: (_, { seed, count }) => Promise.resolve(after(seed, count)),
+    order: (_, seed) =>
+      orderResult(seed, {
+        step: (_, value) => Promise.resolve({ ...cartAfter(value), value: after(value, 1) }),
+        sleep: () => Promise.resolve(),
+      }),
     fanOut: each,
     atOnce: each,
     inTurn: inPages(childPageLength),

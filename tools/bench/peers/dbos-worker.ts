@@ -2,8 +2,11 @@
 import {
   advance,
   childPageLength,
+  fetchCart,
+  orderResult,
   pageAfter,
   pagedResult,
+  pollSleepMs,
   queueConcurrency,
   stepPageLength,
 } from "../workflows/engine.js";
@@ -38,6 +41,7 @@ interface Sdk {
   registerQueue(name: string, options: { globalConcurrency: number; minPollingIntervalMs: number }): Promise<unknown>;
   getResult(id: string, options: { pollingIntervalMs: number }): Promise<unknown>;
   runStep<T>(body: () => Promise<T>, options: { name: string }): Promise<T>;
+  sleep(ms: number): Promise<void>;
   send(id: string, value: number, topic: string): Promise<void>;
   recv(topic: string): Promise<number>;
 }
@@ -76,6 +80,22 @@ const atOnce = define("atOnce", ({ seed, count }: Input) =>
   Promise.all(Array.from({ length: count }, (_, n) => step(seed + n))),
 );
 
+const order = define("order", (seed: number) =>
+  orderResult(seed, {
+    step: (name, value) => dbos.runStep(() => fetchCart(value), { name }),
+    sleep: (ms) => dbos.sleep(ms),
+  }),
+);
+
+const poll = define("poll", async ({ seed, count }: Input) => {
+  let value = seed;
+  for (let left = count; left > 0; left--) {
+    value = await step(value);
+    await dbos.sleep(pollSleepMs);
+  }
+  return value;
+});
+
 /** DBOS polls a queue, and the result of a run in it, every second by default. That would be all that is measured. */
 const pollMs = 10;
 
@@ -83,6 +103,8 @@ const programs: Programs & Queue = {
   inTurn: (id, input) => start(inTurn, id, input).then((run) => run.getResult()),
   atOnce: (id, input) => start(atOnce, id, input).then((run) => run.getResult()),
   paged: (id, input) => start(paged, id, input).then((run) => run.getResult()),
+  order: (id, seed) => start(order, id, seed).then((run) => run.getResult()),
+  poll: (id, input) => start(poll, id, input).then((run) => run.getResult()),
   add: async (id, seed) =>
     void (await dbos.startWorkflow(chain, { workflowID: id, queueName: "queue" })({ seed, count: 1 })),
   result: (id) => dbos.getResult(id, { pollingIntervalMs: 10 * pollMs }),

@@ -38,6 +38,8 @@ export async function openDbos({ dir, cache }: { readonly dir: string; readonly 
     inTurn: remote("inTurn"),
     atOnce: remote("atOnce"),
     paged: remote("paged"),
+    order: remote("order"),
+    poll: remote("poll"),
     queue: { add: remote("add"), result: remote("result") },
   };
 }

@@ -38,6 +38,8 @@ export async function openRestateEngine(options: RestateOptions): Promise<Engine
     inTurn: run("inTurn"),
     atOnce: run("atOnce"),
     paged: run("paged"),
+    order: run("order"),
+    poll: run("poll"),
     signalled: async (id, { seed, signal }) => {
       const { handle } = await start({ name: "signalled" }, id, seed);
       await handle.signal(signal);

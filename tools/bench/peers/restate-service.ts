@@ -8,8 +8,11 @@ import { loopback } from "../../../src/cli/local/free-ports.js";
 import {
   advance,
   childPageLength,
+  fetchCart,
+  orderResult,
   pageAfter,
   pagedResult,
+  pollSleepMs,
   stepPageLength,
   type Input,
   type Page,
@@ -22,7 +25,7 @@ interface Context {
   readonly key: string;
   get(name: string): Promise<unknown>;
   set(name: string, value: unknown): void;
-  run<T>(name: string, body: () => T): Promise<T>;
+  run<T>(name: string, body: () => T | Promise<T>): Promise<T>;
   promise(name: string): Promise<number> & { resolve(value: number): Promise<void> };
   workflowClient(workflow: { readonly name: string }, id: string): { run(input: unknown): Promise<unknown> };
 }
@@ -99,6 +102,23 @@ const workflows = {
   paged: {
     run: (context: Context, input: Input) =>
       pagedResult(input, (value) => context.run("page", () => pageAfter(value, stepPageLength))),
+  },
+  order: {
+    run: (context: Context, seed: number) =>
+      orderResult(seed, {
+        step: (name, value) => context.run(name, () => fetchCart(value)),
+        sleep: (ms) => context.sleep(ms),
+      }),
+  },
+  poll: {
+    run: async (context: Context, { seed, count }: Input) => {
+      let value = seed;
+      for (let left = count; left > 0; left--) {
+        value = await context.run("advance", advance.bind(null, value));
+        await context.sleep(pollSleepMs);
+      }
+      return value;
+    },
   },
   signalled: {
     run: async (context: Context, seed: number) => seed + (await context.promise("signal")),

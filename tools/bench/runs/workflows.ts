@@ -93,7 +93,9 @@ export function multiples(
 
 export function rowsOf({ connections, only }: BenchOptions): Row[] {
   return workflowLoads
-    .flatMap((load) => (load.isAlone ? [1] : connections).map((connections) => ({ load, connections })))
+    .flatMap((load) =>
+      (load.atATime === undefined ? connections : [load.atATime]).map((connections) => ({ load, connections })),
+    )
     .filter(({ load, connections }) => isChosen(figureName(load, connections, ""), only));
 }
 

@@ -3,8 +3,11 @@ import { process as durable } from "../../../sdk/sdk.js";
 import {
   advance,
   childPageLength,
+  fetchCart,
+  orderResult,
   pageAfter,
   pagedResult,
+  pollSleepMs,
   queueConcurrency,
   stepPageLength,
   type Input,
@@ -46,4 +49,17 @@ export const queued = durable("queued", { version: 1, concurrency: queueConcurre
   p.step("advance", () => advance(seed)),
 );
 
-export const workflows = [chain, fanOut, signalled, page, inTurn, atOnce, paged, queued];
+export const order = durable("order", { version: 1 }, (p, seed: number) =>
+  orderResult(seed, { step: (name, value) => p.step(name, () => fetchCart(value)), sleep: (ms) => p.sleep(ms) }),
+);
+
+export const poll = durable("poll", { version: 1 }, async (p, { seed, count }: Input) => {
+  let value = seed;
+  for (let left = count; left > 0; left--) {
+    value = await p.step("advance", advance.bind(null, value));
+    await p.sleep(pollSleepMs);
+  }
+  return value;
+});
+
+export const workflows = [chain, fanOut, signalled, page, inTurn, atOnce, paged, queued, order, poll];

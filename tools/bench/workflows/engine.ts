@@ -1,4 +1,5 @@
 /** What the benchmark needs of a workflow engine, and the body of a step, which is the same on all engines. */
+import { setTimeout as pause } from "node:timers/promises";
 
 export interface Input {
   readonly seed: number;
@@ -20,6 +21,10 @@ export interface Programs {
   atOnce(id: string, input: Input): Promise<unknown>;
   /** As {@link inTurn}, with steps that return pages of {@link stepPageLength}. */
   paged(id: string, input: Input): Promise<unknown>;
+  /** Three steps return a cart each, with a durable sleep before the third: see {@link orderResult}. */
+  order(id: string, seed: number): Promise<unknown>;
+  /** As {@link chain}, with a durable sleep of {@link pollSleepMs} after each step. */
+  poll(id: string, input: Input): Promise<unknown>;
   /** Absent if the engine has no such limit. */
   readonly queue?: Queue;
 }
@@ -32,6 +37,7 @@ export interface Queue {
 }
 
 export const queueConcurrency = 100;
+export const pollSleepMs = 10;
 export const [childPageLength, stepPageLength] = [1000, 16_000];
 
 export interface Engine extends Programs {
@@ -74,4 +80,59 @@ export async function pagedResult({ seed, count }: Input, next: (value: number) 
     [value, length] = [page.value, length + page.text.length];
   }
   return value + length;
+}
+
+/** About 2 kB of nested JSON. */
+export interface Cart {
+  readonly value: number;
+  readonly customer: { readonly id: string; readonly address: { readonly city: string; readonly zip: string } };
+  readonly lines: readonly CartLine[];
+}
+
+interface CartLine {
+  readonly sku: string;
+  readonly quantity: number;
+  readonly price: { readonly cents: number; readonly currency: string };
+  readonly tags: readonly string[];
+}
+
+const cartLines = 20;
+const serviceMs = 20;
+const orderSleepMs = 200;
+
+/** The cart that follows `value`. */
+export function cartAfter(value: number): Cart {
+  const lines = Array.from({ length: cartLines }, (_, n): CartLine => {
+    const item = advance(value + n);
+    return {
+      sku: `sku-${item.toString(16)}`,
+      quantity: 1 + (item % 5),
+      price: { cents: item % 10_000, currency: "EUR" },
+      tags: ["stock", `aisle-${item % 40}`],
+    };
+  });
+  const customer = { id: `customer-${value}`, address: { city: "Lisbon", zip: String(value % 10_000) } };
+  return { value: advance(value), customer, lines };
+}
+
+/** The body of a step of an order. It waits as it would for another service. */
+export async function fetchCart(value: number): Promise<Cart> {
+  await pause(serviceMs);
+  return cartAfter(value);
+}
+
+/** The durable operations of an engine that an order uses. */
+export interface OrderOperations {
+  step(name: string, value: number): PromiseLike<Cart>;
+  sleep(ms: number): PromiseLike<unknown>;
+}
+
+/** @returns the last value plus the price of all three carts */
+export async function orderResult(seed: number, durably: OrderOperations): Promise<number> {
+  const reserved = await durably.step("reserve", seed);
+  const charged = await durably.step("charge", reserved.value);
+  await durably.sleep(orderSleepMs);
+  const shipped = await durably.step("ship", charged.value);
+  const lines = [reserved, charged, shipped].flatMap((cart) => cart.lines);
+  return lines.reduce((total, { quantity, price }) => total + quantity * price.cents, shipped.value);
 }

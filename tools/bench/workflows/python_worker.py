@@ -26,6 +26,39 @@ class Page:
     text: str
 
 
+@dataclass
+class Address:
+    city: str
+    zip: str
+
+
+@dataclass
+class Customer:
+    id: str
+    address: Address
+
+
+@dataclass
+class Price:
+    cents: int
+    currency: str
+
+
+@dataclass
+class CartLine:
+    sku: str
+    quantity: int
+    price: Price
+    tags: list[str]
+
+
+@dataclass
+class Cart:
+    value: int
+    customer: Customer
+    lines: list[CartLine]
+
+
 def after(value: int) -> int:
     return value * 16_807 % 2_147_483_647
 
@@ -42,6 +75,14 @@ async def advance(value: int) -> int:
 async def page_after(value: int, length: int) -> Page:
     start = after(value) % (len(BOOK) - length)
     return Page(after(value), BOOK[start : start + length])
+
+
+@slct.step
+async def fetch_cart(value: int) -> Cart:
+    await asyncio.sleep(0.02)
+    items = (after(value + n) for n in range(20))
+    lines = [CartLine(f"sku-{i:x}", 1 + i % 5, Price(i % 10_000, "EUR"), ["stock", f"aisle-{i % 40}"]) for i in items]
+    return Cart(after(value), Customer(f"customer-{value}", Address("Lisbon", str(value % 10_000))), lines)
 
 
 async def paged_result(given: Input, next_page: Callable[[int], Awaitable[Page]]) -> int:
@@ -95,11 +136,30 @@ async def queued(seed: int) -> int:
     return await advance(seed)
 
 
+@slct.workflow(version=1)
+async def order(seed: int) -> int:
+    reserved = await fetch_cart(seed)
+    charged = await fetch_cart(reserved.value)
+    await asyncio.sleep(0.2)
+    shipped = await fetch_cart(charged.value)
+    lines = reserved.lines + charged.lines + shipped.lines
+    return shipped.value + sum(line.quantity * line.price.cents for line in lines)
+
+
+@slct.workflow(version=1)
+async def poll(given: Input) -> int:
+    value = given.seed
+    for _ in range(given.count):
+        value = await advance(value)
+        await asyncio.sleep(0.01)
+    return value
+
+
 def end_with_parent() -> None:
     os.read(0, 1)
     os._exit(0)
 
 
 threading.Thread(target=end_with_parent, daemon=True).start()
-WORKFLOWS = [chain, fan_out, signalled, page, in_turn, at_once, paged, queued]
+WORKFLOWS = [chain, fan_out, signalled, page, in_turn, at_once, paged, queued, order, poll]
 slct.Worker(slct.Client(sys.argv[1:]), workflows=WORKFLOWS).run()

@@ -16,13 +16,13 @@ export async function measureRound(
   const before = await totals(engine);
   const timesMs: number[] = [];
   const beganMs = performance.now();
-  await repeat(engine, load.isAlone ? 1 : connections, async () => {
+  await repeat(engine, load.atATime ?? connections, async () => {
     const startedMs = performance.now();
     await load.run(engine);
     timesMs.push(performance.now() - startedMs);
     return performance.now() < beganMs + seconds * 1000;
   });
-  const msPerRun = load.isAlone ? median(timesMs) : (performance.now() - beganMs) / timesMs.length;
+  const msPerRun = load.atATime === 1 ? median(timesMs) : (performance.now() - beganMs) / timesMs.length;
   const after = await totals(engine);
   if (after.syncs !== undefined && after.syncs === before.syncs)
     throw new Error(`${timesMs.length} runs have ended without one synced write`);

@@ -4,8 +4,8 @@ import type { ProcessRef } from "../../../sdk/values/reference.js";
 import { sum } from "../load/statistics.js";
 import { metric } from "../load/usage.js";
 import type { SlctCluster } from "../slct.js";
-import { atOnce, chain, fanOut, inTurn, paged, queued, signalled } from "./definitions.js";
-import type { Engine, Input, Programs } from "./engine.js";
+import { atOnce, chain, fanOut, inTurn, order, paged, poll, queued, signalled } from "./definitions.js";
+import type { Engine, Programs } from "./engine.js";
 import { startPythonWorker } from "./python-worker.js";
 import { startWorker } from "./worker-process.js";
 
@@ -32,14 +32,18 @@ export async function openSlct(cluster: SlctCluster, python?: string): Promise<S
 }
 
 export function programsOf(client: Client): Programs {
-  const run = (workflow: ProcessRef<Input, unknown>) => (id: string, input: Input) =>
-    client.start(workflow, input, { id }).then((started) => client.result(started));
+  const run =
+    <I>(workflow: ProcessRef<I, unknown>) =>
+    (id: string, input: I) =>
+      client.start(workflow, input, { id }).then((started) => client.result(started));
   return {
     chain: run(chain),
     fanOut: run(fanOut),
     inTurn: run(inTurn),
     atOnce: run(atOnce),
     paged: run(paged),
+    order: run(order),
+    poll: run(poll),
     queue: { add: (id, seed) => client.start(queued, seed, { id }), result: (id) => client.result(`queued/${id}`) },
     signalled: async (id, { seed, signal }) => {
       const run = await client.start(signalled, seed, { id });

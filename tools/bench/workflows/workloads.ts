@@ -1,7 +1,16 @@
 /** The workloads of workflows. Each computes the result that a run must have, and compares it. */
 import { isDeepStrictEqual } from "node:util";
 import { expectAnswer, freshPrefix } from "../load/workload.js";
-import { advance, childPageLength, pageAfter, pagedResult, stepPageLength, type Programs } from "./engine.js";
+import {
+  advance,
+  cartAfter,
+  childPageLength,
+  orderResult,
+  pageAfter,
+  pagedResult,
+  stepPageLength,
+  type Programs,
+} from "./engine.js";
 
 /** One run, from its start to its result. @throws WrongAnswer */
 export type Run = (programs: Programs) => Promise<void>;
@@ -12,8 +21,8 @@ export interface WorkflowLoad {
   /** What rates and costs are counted in. */
   readonly unit: "run" | "step" | "child";
   readonly unitsPerRun: number;
-  /** Only one run is active at a time. */
-  readonly isAlone?: true;
+  /** So many runs are active at a time, whatever `--connections` says. */
+  readonly atATime?: number;
   /** An engine without a queue is not measured. */
   readonly needsQueue?: true;
   /** The target, as a multiple of the speed of the faster peer. */
@@ -28,28 +37,38 @@ const callsAtOnce = 64;
 export const oneStep: WorkflowLoad = { label: "W1", name: "one step", aim: 3, ...steps(1), unit: "run" };
 export const tenSteps: WorkflowLoad = { label: "W2", name: "ten steps", aim: 2.5, ...steps(10) };
 
+export const orders: WorkflowLoad = {
+  label: "W11",
+  name: "orders",
+  aim: 2,
+  atATime: 500,
+  unit: "run",
+  unitsPerRun: 1,
+  run: order,
+};
+
 export const workflowLoads: readonly WorkflowLoad[] = [
   oneStep,
   tenSteps,
-  { label: "W3", name: "single run", aim: 1.3, isAlone: true, ...steps(10) },
+  { label: "W3", name: "single run", aim: 1.2, atATime: 1, ...steps(10) },
   { label: "W4", name: "signal", aim: 3, unit: "run", unitsPerRun: 1, run: signalled },
-  { label: "W5", name: "children", aim: 2, isAlone: true, unit: "child", unitsPerRun: 100, run: fanOut(100) },
-  { label: "W6", name: "long run", aim: 1.2, isAlone: true, ...steps(2000), warmup: chain(200) },
+  { label: "W5", name: "children", aim: 2, atATime: 1, unit: "child", unitsPerRun: 100, run: fanOut(100) },
+  { label: "W6", name: "long run", aim: 1.2, atATime: 1, ...steps(2000), warmup: chain(200) },
   {
-    ...{ label: "W7", name: "children in turn", aim: 1.5, isAlone: true, unit: "child", unitsPerRun: 200 },
+    ...{ label: "W7", name: "children in turn", aim: 1.5, atATime: 1, unit: "child", unitsPerRun: 200 },
     run: inPages("inTurn", 200, childPageLength),
   },
   {
     label: "W8",
     name: "steps at once",
     aim: 5,
-    isAlone: true,
+    atATime: 1,
     unit: "step",
     unitsPerRun: 1000,
     run: fanOut(1000, "atOnce"),
   },
   {
-    ...{ label: "W9", name: "queue", aim: 1, isAlone: true, needsQueue: true, unit: "run", unitsPerRun: 5000 },
+    ...{ label: "W9", name: "queue", aim: 1, atATime: 1, needsQueue: true, unit: "run", unitsPerRun: 5000 },
     ...{ run: queue(5000), warmup: queue(500) },
   },
   {
@@ -60,11 +79,22 @@ export const workflowLoads: readonly WorkflowLoad[] = [
     unitsPerRun: 10,
     run: inPages("paged", 10, stepPageLength),
   },
+  orders,
+  {
+    label: "W12",
+    name: "poll",
+    aim: 1.2,
+    atATime: 1,
+    unit: "step",
+    unitsPerRun: 200,
+    run: chain(200, "poll"),
+    warmup: chain(20, "poll"),
+  },
 ];
 
 /** The name of a figure: `W1 one step, c=64, 3 nodes`. */
 export function figureName(load: WorkflowLoad, connections: number, where: string): string {
-  return `${load.label} ${load.name}, c=${load.isAlone ? 1 : connections}, ${where}`;
+  return `${load.label} ${load.name}, c=${load.atATime ?? connections}, ${where}`;
 }
 
 export function nodesText(nodes: number): string {
@@ -78,11 +108,11 @@ function steps(count: number) {
 /** Each run has another seed, so that the result of another run is noticed. */
 let seeds = 0;
 
-function chain(count: number): Run {
+function chain(count: number, program: "chain" | "poll" = "chain"): Run {
   return (programs) => {
     const seed = ++seeds;
     const wanted = Array.from({ length: count }).reduce<number>(advance, seed);
-    return check(wanted, (id) => programs.chain(id, { seed, count }));
+    return check(wanted, (id) => programs[program](id, { seed, count }));
   };
 }
 
@@ -128,6 +158,15 @@ function signalled(programs: Programs): Promise<void> {
   const seed = ++seeds;
   const signal = advance(seed);
   return check(seed + signal, (id) => programs.signalled(id, { seed, signal }));
+}
+
+async function order(programs: Programs): Promise<void> {
+  const seed = ++seeds;
+  const wanted = await orderResult(seed, {
+    step: (_, value) => Promise.resolve(cartAfter(value)),
+    sleep: () => Promise.resolve(),
+  });
+  return check(wanted, (id) => programs.order(id, seed));
 }
 
 async function check(wanted: unknown, run: (id: string) => Promise<unknown>): Promise<void> {
