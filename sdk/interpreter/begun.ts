@@ -8,6 +8,7 @@
  * | ------------------------------------- | ---------------------------------------------------------------------- |
  * | after a checkpoint                    | `begun` in the data                                                    |
  * | after a wait, as in other runs before | `next` in the data, which counts only for a new version after a crash  |
+ * | after a wait, as twice in this run    | `next` too: see forecast.ts                                            |
  * | after a wait, for the first time      | `begun` in the details of the lease, which costs a write               |
  * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
  */

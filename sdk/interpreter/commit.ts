@@ -9,8 +9,10 @@ import { runOf } from "../../protocol/run.js";
 import { undoingText } from "../../protocol/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
 import { signalsIn } from "../../protocol/unread.js";
+import { firstStepOf } from "./begun.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
+import { expectedSteps } from "./forecast.js";
 import { relabel, type Relabelled } from "./labels.js";
 import { takesOf, withPlaces } from "./places.js";
 import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
@@ -171,7 +173,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   const add = selectsToAdd(run, keepsLock);
   const takes = takesOf(run, add, keepsLock && startableSteps(run).length > 0);
   return {
-    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run), takes && { takes }),
+    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run, add, keepsLock), takes && { takes }),
     ...common,
     ...(journal && { journal }),
     add,
@@ -183,9 +185,16 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   };
 }
 
+/** The most steps that a commit names in `next`. */
+const nextMax = 8;
+
 /** Steps that the run has had already cannot come again. */
-function nextOf({ origin, journal }: Run): Pick<RunningData, "next"> | undefined {
-  const next = [...(origin.firstSteps ?? [])].filter((one) => !journal.get(one.slice(0, one.indexOf(" "))));
+function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningData, "next"> | undefined {
+  const { origin, journal, registered, open } = run;
+  const known = [...(origin.firstSteps ?? [])].filter((one) => !journal.get(one.slice(0, one.indexOf(" "))));
+  const waits = keepsLock ? [] : [...add.map(({ ID }) => ID), ...registered.keys()].filter((op) => open.has(op));
+  const expected = expectedSteps(run, waits).map(firstStepOf);
+  const next = expected.length === 0 ? known : [...new Set([...known, ...expected])].slice(-nextMax);
   return next.length > 0 ? { next } : undefined;
 }
 

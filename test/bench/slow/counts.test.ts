@@ -21,7 +21,7 @@ const bounds: Readonly<Record<string, readonly [requests: number, entries: numbe
   W9: [4, 3, 1250],
   W10: [1.3, 1.2, 17_000],
   W11: [7, 6, 8700],
-  W12: [2.25, 3.15, 1420],
+  W12: [1.25, 2.15, 1420],
 };
 
 test.each(workflowLoads)("$label $name", async (load) => {
