@@ -4,6 +4,7 @@
 import { keepsDates, letsValuesPass, step, type Run, type Vars } from "../interpreter/for-code.js";
 import type { Json } from "../../protocol/answers.js";
 import { copyOfInput, checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
+import { plainCopy } from "../values/plain.js";
 import type { Stored } from "../../protocol/run.js";
 import { unwatched } from "./guard.js";
 import type { Settings } from "./settings.js";
@@ -31,6 +32,8 @@ export class Values {
   }
 
   #stored(given: unknown, what: string, isPlain: boolean): Stored {
+    const copy = plainCopy(given);
+    if (copy !== undefined) return { value: copy };
     const stored = this.#checked(given, (value) => {
       const made = store(value, what, "not_durable");
       if (isPlain) checkPlain(made.value, what);
@@ -42,6 +45,8 @@ export class Values {
 
   /** For a channel, whose values are bare JSON. @throws SlctError `not_durable` */
   plain(given: unknown, what: string): Json {
+    const copy = plainCopy(given);
+    if (copy !== undefined) return copy;
     const json = this.#checked(given, (value) => toPlainJson(value, what));
     this.#warnOfConversion(given, what, false);
     return json;
@@ -54,6 +59,8 @@ export class Values {
 
   /** @param isMessage it reaches its object through a channel @throws SlctError `not_durable` */
   input(given: unknown, isMessage: boolean): unknown {
+    const plain = plainCopy(given);
+    if (plain !== undefined) return plain;
     const what = "the input of a run";
     return this.#checked(given, (value) => {
       const copy = copyOfInput(value, what, "not_durable");

@@ -12,14 +12,13 @@ import type { Bytes, Escaped, Reference } from "../../protocol/large-values.js";
 import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
+import { depthMax, hasMark, plainCopy } from "./plain.js";
 import type { Path, Stored, StoredInput } from "../../protocol/run.js";
 import type { Json } from "../../protocol/answers.js";
 
 /** JSON has no form for these. It would make `{}` of them. */
 const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;
 export type Code = "bad_request" | "not_durable";
-/** The service takes 64 levels in a request. A process needs some of them around its values. */
-const depthMax = 58;
 
 /** What `value` is, if JSON would lose all of it: `a Map`. */
 export function lostKind(value: unknown): string | undefined {
@@ -36,7 +35,7 @@ export function lostKind(value: unknown): string | undefined {
  * @throws SlctError if something would be lost: `bad_request` in calls of a client, `not_durable` in a process
  */
 export function toJson(value: unknown, what: string, code: Code = "bad_request"): Json {
-  return converted(value, what, code, () => undefined);
+  return plainCopy(value) ?? converted(value, what, code, () => undefined);
 }
 
 /** Gives the JSON that stands for a part of a value. Undefined: JSON's own rules apply. */
@@ -116,6 +115,8 @@ export function toPlainJson(value: unknown, what: string): Json {
 /** @throws SlctError as {@link toJson} */
 export function store(value: unknown, what: string, code?: Code): Stored {
   if (value === undefined) return { value: null, none: true };
+  const plain = plainCopy(value);
+  if (plain !== undefined) return { value: plain };
   const json = converted(value, what, code ?? "bad_request", formOf);
   const dates: Path[] = [];
   eachConverted(value, (one, path) => isDate(one) && dates.push([...path]));
@@ -126,7 +127,7 @@ export function store(value: unknown, what: string, code?: Code): Stored {
 export function restore({ value, none, dates }: Stored): unknown {
   if (none) return undefined;
   // Anyone can send a message or settle a promise, so `dates` may be anything.
-  if (!Array.isArray(dates)) return revived(value);
+  if (!Array.isArray(dates)) return hasMark(value) ? revived(value) : value;
   const paths = (dates as unknown[]).filter((path) => Array.isArray(path)) as Path[];
   return revived(paths.reduce(withDate, copyOf(value)));
 }
@@ -209,7 +210,7 @@ export function checkPlain(json: unknown, what: string, depthLeft = depthMax): v
 
 /** An input as its process will get it. @throws SlctError as {@link store} */
 export function copyOfInput(given: unknown, what = "the input of a run", code?: Code): unknown {
-  return restore(store(given, what, code));
+  return plainCopy(given) ?? restore(store(given, what, code));
 }
 
 /** @param copy made by {@link copyOfInput} */
@@ -220,5 +221,6 @@ export function storedInput(copy: unknown): StoredInput {
 
 /** A new copy of a stored input. */
 export function inputOf({ input, none, dates }: Partial<StoredInput>): unknown {
-  return restore({ value: copyOf(input) as Json, none, dates });
+  const plain = none || dates ? undefined : plainCopy(input);
+  return plain ?? restore({ value: copyOf(input) as Json, none, dates });
 }

@@ -5,6 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import { inlineBytesMax, isBytes, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";
 import { utf8Length } from "./bytes.js";
 import { isSlctError, SlctError } from "./errors.js";
+import { isOwn } from "./plain.js";
 
 export interface Survey {
   /** No JSON text of the value has more bytes. It is much cheaper than that text. */
@@ -37,9 +38,12 @@ export function survey(
     for (const item of value as readonly Json[]) survey(item, found);
     return found;
   }
-  if ("$slct" in value) found.hasNewForm = true;
-  if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
-  for (const name of Object.keys(value)) {
+  for (const name in value) {
+    if (!isOwn(value, name)) continue;
+    if (name === "$slct") {
+      found.hasNewForm = true;
+      if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
+    }
     found.bytesMax += name.length * characterBytesMax;
     survey((value as Readonly<Record<string, Json>>)[name], found);
   }
