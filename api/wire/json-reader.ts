@@ -16,8 +16,10 @@ import {
   countValue,
   endsAfterItem,
   fail,
+  keyAt,
   readKey,
   readString,
+  skipKey,
   skipNumber,
   skipSpace,
   skipString,
@@ -208,21 +210,47 @@ function skipValue(scan: Scan, depth: number): void {
   }
 }
 
+/** The hashes and places of the first keys of each open object, in one row for each depth. */
+const keysPerRow = 32;
+const keyHashes: number[] = [];
+const keyStarts: number[] = [];
+
+/** Keys with different hashes differ, unless one has an escape sequence. So most objects need no strings to find a duplicate. */
 function skipObject(scan: Scan, depth: number): void {
   checkDepth(scan, depth);
   scan.at += 1;
   skipSpace(scan);
   if (byteAt(scan) === 0x7d) return void (scan.at += 1);
-  const first = readKey(scan);
-  let keys: Set<string> | undefined;
-  for (;;) {
+  const row = depth * keysPerRow;
+  while (keyHashes.length < row + keysPerRow) {
+    keyHashes.push(0);
+    keyStarts.push(0);
+  }
+  for (let count = 0; ; count += 1) {
+    const start = scan.at;
+    const hash = skipKey(scan);
+    let isUnique = !scan.escaped && count < keysPerRow;
+    for (let at = row; isUnique && at < row + count; at += 1) isUnique = keyHashes[at] !== hash;
+    if (!isUnique) {
+      const earlier = keyStarts.slice(row, row + count).map((at) => keyAt(scan, at));
+      return skipMembers(scan, depth, new Set(earlier), keyAt(scan, start));
+    }
+    keyHashes[row + count] = hash;
+    keyStarts[row + count] = start;
+    checkMembers(scan, count + 1);
     skipValue(scan, depth);
     if (endsAfterItem(scan, 0x7d)) return;
-    keys ??= new Set([first]);
-    const key = readKey(scan);
+  }
+}
+
+/** The rest of an object whose keys are compared as strings. The scan stands at the value of `next`. */
+function skipMembers(scan: Scan, depth: number, keys: Set<string>, next: string): void {
+  for (let key = next; ; key = readKey(scan)) {
     if (keys.has(key)) fail(scan, `duplicate key ${JSON.stringify(key)}`);
     keys.add(key);
     checkMembers(scan, keys.size);
+    skipValue(scan, depth);
+    if (endsAfterItem(scan, 0x7d)) return;
   }
 }
 

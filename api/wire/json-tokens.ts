@@ -36,11 +36,35 @@ export function readKey(scan: Scan): string {
   const start = scan.at;
   skipString(scan);
   const key = seenKey(scan, start) ?? seeKey(scan, start);
+  skipColon(scan);
+  return key;
+}
+
+/** As {@link readKey}, but it makes no string. @returns a hash of the bytes of the key */
+export function skipKey(scan: Scan): number {
+  if (byteAt(scan) !== 0x22) fail(scan, "expected a key");
+  const { bytes, at: start } = scan;
+  skipString(scan);
+  let hash = 0;
+  for (let at = start + 1; at < scan.at; at += 1) hash = (Math.imul(hash, 31) + (bytes[at] as number)) & 0x3fffffff;
+  skipColon(scan);
+  return hash;
+}
+
+/** The key that begins at `start`, and that the scan has passed. */
+export function keyAt(scan: Scan, start: number): string {
+  const { at } = scan;
+  scan.at = start;
+  const key = readString(scan);
+  scan.at = at;
+  return key;
+}
+
+function skipColon(scan: Scan): void {
   skipSpace(scan);
   if (byteAt(scan) !== 0x3a) fail(scan, "expected ':'");
   scan.at += 1;
   skipSpace(scan);
-  return key;
 }
 
 /** Called after an item: true if the list ends there, false if another item follows. */
@@ -170,7 +194,12 @@ export function skipWord(scan: Scan, word: "true" | "false" | "null"): void {
   }
 }
 
+/** Programs send no white space, so this check is small enough for V8 to inline it. */
 export function skipSpace(scan: Scan): void {
+  if (byteAt(scan) <= 0x20) skipGap(scan);
+}
+
+function skipGap(scan: Scan): void {
   const start = scan.at;
   for (let byte = byteAt(scan); byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09; byte = byteAt(scan)) {
     scan.at += 1;
