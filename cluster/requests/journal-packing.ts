@@ -15,6 +15,9 @@ const packedMark = 0;
 const packedBytesMin = 2048;
 /** Of one command, because the node does nothing else meanwhile. Further entries stay as they are. */
 export const packedBytesMax = 128 * 1024;
+const windowBitsMax = 15;
+/** zlib finds no repetition in the last bytes of its window. */
+const lookaheadBytes = 262;
 
 export function withPackedJournal<C extends Command>(command: C): C {
   if (!("journal" in command) || command.journal?.add === undefined) return command;
@@ -22,9 +25,15 @@ export function withPackedJournal<C extends Command>(command: C): C {
   const add = command.journal.add.map((entry) => {
     if (entry.length < packedBytesMin || entry.length > leftBytes) return entry;
     leftBytes -= entry.length;
-    return Buffer.concat([Uint8Array.of(packedMark), deflateRawSync(entry, { level: 1 })]);
+    return Buffer.concat([Uint8Array.of(packedMark), deflated(entry)]);
   });
   return Object.assign({}, command, { journal: { ...command.journal, add } });
+}
+
+/** zlib takes longer to allocate its usual tables than to compress a short entry. So they are only as large as the entry needs. */
+function deflated(entry: Raw): Buffer {
+  const windowBits = Math.min(windowBitsMax, Math.ceil(Math.log2(entry.length + lookaheadBytes)));
+  return deflateRawSync(entry, { level: 1, windowBits, memLevel: windowBits - 7, chunkSize: entry.length });
 }
 
 /** The records, with entries of journals as JSON text. */
