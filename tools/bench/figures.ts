@@ -13,7 +13,7 @@ const titles = {
   steps: "Large requests, with small ones at the same time",
   scale: "Scale",
   kept: "Runs that a node keeps: own memory is anonymous RSS; memory for each run is the growth in the second half",
-  full: "Runs of one step in a cluster that keeps many, beside an empty one",
+  full: "Nodes that keep many runs, in turns with empty ones: CPU and tables written are for each run and node",
   soak: "All workloads in turn, for minutes",
   process: "One process with many steps of 4 KiB",
   deployments: "Processes during deployments: how much later than undisturbed ones",

@@ -17,7 +17,8 @@ what, one of
   --steps          large requests: how long does each block a node, and how long do small requests wait?
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
-  --full M         a cluster that is filled for M minutes, while retention deletes runs; a restart; a new member
+  --full N         nodes with N runs (below 1000: filled for N minutes), in turns with empty ones; --only takes
+                   fill, rate, restart, check, join and member; --data keeps the filled store
   --soak M         all workloads in turn for M minutes: do memory, files and log grow?
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
@@ -35,7 +36,10 @@ how
   --warmup N         seconds before each measurement that do not count (2; with --peer 1; with --workflows 15 in all)
   --step-ms N        with --deployments: how long the service takes that the steps call (no time)
   --rounds N         with --peer, --security, --backup, --steps and --scale (5), and with --workflows (3)
-  --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
+  --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1);
+                     with --full: how many runs to measure (600000)
+  --mixed            with --full: also runs with ten steps, signals and children
+  --cluster-version N  with --full: the format of the records (the newest)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
   --python PROGRAM   the interpreter of the Python worker, with --workflows, or none (python3, if it is 3.11 or newer with httpx)
   --peer-cache DIR   where Restate and DBOS are installed when needed (slct-peers in the directory for temporary files)
@@ -68,7 +72,7 @@ export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   backup: { warmup: "15", nodes: "1,3" },
-  full: { nodes: "1", warmup: "25", seconds: "60" },
+  full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
   peer: { seconds: "3", warmup: "1" },
   workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
@@ -89,6 +93,8 @@ export interface BenchOptions {
   readonly stepMs: number;
   readonly rounds: number;
   readonly runs: number;
+  readonly mixed: boolean;
+  readonly clusterVersion: number | undefined;
   readonly data: string | undefined;
   readonly peerCache: string;
   readonly out: string;
@@ -128,7 +134,10 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
     warmupSeconds: positive("--warmup", values.warmup ?? usual.warmup),
     stepMs: values["step-ms"] === undefined ? 0 : positive("--step-ms", values["step-ms"]),
     rounds: positive("--rounds", values.rounds ?? usual.rounds),
-    runs: positive("--runs", values.runs ?? "1"),
+    runs: positive("--runs", values.runs ?? (mode === "full" ? "600000" : "1")),
+    mixed: values.mixed ?? false,
+    clusterVersion:
+      values["cluster-version"] === undefined ? undefined : positive("--cluster-version", values["cluster-version"]),
     data: values.data,
     peerCache: values["peer-cache"] ?? join(tmpdir(), "slct-peers"),
     out: values.out ?? "bench-out",
@@ -192,6 +201,8 @@ function parseFlags(argv: readonly string[]) {
     "step-ms": text,
     rounds: text,
     runs: text,
+    mixed: yes,
+    "cluster-version": text,
     data: text,
     "peer-cache": text,
     python: text,

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { addMember, openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.js";
 import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.js";
 import { freeRun } from "../../src/cli/local/free-ports.js";
-import { addToCluster } from "../../src/cli/local/membership.js";
+import { addToCluster, removeFromCluster } from "../../src/cli/local/membership.js";
 import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 import { Connection } from "./load/connection.js";
 import { heapFlags, heapVariables, liveHeapMiB } from "./load/heap.js";
@@ -45,6 +45,8 @@ export interface SlctOptions {
   readonly watchSteps?: boolean;
   /** For {@link SlctCluster.liveHeapsMiB}. */
   readonly watchHeap?: boolean;
+  /** Flags of Node.js and variables that load a part of the benchmark into each node. */
+  readonly preload?: { readonly flags: readonly string[]; readonly env: Readonly<Record<string, string>> };
   /** Fills the data directory of a node before its first start. */
   readonly prepare?: (
     cluster: ClusterFile,
@@ -162,18 +164,19 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   start(id: string): void {
-    const { watchSteps, watchHeap } = this.#options;
+    const { watchSteps, watchHeap, preload } = this.#options;
     const probes = [...(watchSteps ? watchFlags : []), ...(watchHeap ? heapFlags : [])];
-    const command = [process.execPath, ...this.profileFlags(id), ...probes, mainFile];
+    const command = [process.execPath, ...this.profileFlags(id), ...probes, ...(preload?.flags ?? []), mainFile];
     const env = {
+      ...preload?.env,
       ...(watchSteps && watchVariables(this.#stepsFile(id))),
       ...(watchHeap && heapVariables(this.#heapFile(id))),
     };
     const dir = join(this.#options.dir, "slct");
-    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), this.#flags, { command, env }));
+    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), this.flags, { command, env }));
   }
 
-  get #flags(): readonly string[] {
+  get flags(): readonly string[] {
     return this.#options.flags ?? [];
   }
 
@@ -212,6 +215,12 @@ export class SlctCluster implements Subject<Connection> {
     await this.untilReady(member.id, withinMs);
   }
 
+  async removeMember(id: string): Promise<void> {
+    await removeFromCluster(join(this.#options.dir, "slct"), this.#cluster, id);
+    await this.kill(id);
+    this.#cluster = { ...this.#cluster, members: this.#cluster.members.filter((member) => member.id !== id) };
+  }
+
   async stop(): Promise<void> {
     await Promise.all([...this.#nodes.values()].map((node) => node.stop()));
     this.#nodes.clear();
@@ -222,7 +231,7 @@ export class SlctCluster implements Subject<Connection> {
     for (const [id, { pid }] of this.#nodes) {
       const list = (file: string) => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");
       const variables = list("environ").map((one) => one.split("=")[0] ?? "");
-      const found = deviations(list("cmdline"), variables).filter((one) => !this.#flags.includes(one));
+      const found = deviations(list("cmdline"), variables).filter((one) => !this.flags.includes(one));
       if (found.length > 0) throw new Error(`node ${id} does not run with the defaults: ${found.join(", ")}`);
     }
   }

@@ -39,3 +39,8 @@ function rank(ordered: readonly number[], share: number): number {
 function sorted(values: readonly number[]): number[] {
   return [...values].sort((a, b) => a - b);
 }
+
+/** The lowest and the highest value. */
+export function rangeOf(values: readonly number[]): number[] {
+  return [Math.min(...values), Math.max(...values)];
+}

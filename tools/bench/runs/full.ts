@@ -1,153 +1,177 @@
-/**
- * A cluster that keeps many runs, while retention deletes old ones: its rate beside that of an empty one, its
- * memory and its disk, and the times for a restart and for a new member.
- *
- * Real runs would need hours to fill it. So only the oldest runs are real, and have a retention time that ends when the
- * measurement begins. They expire at the pace at which they were started. Until then the cluster gets copies of a
- * finished run, which have the same records and stay.
- */
+/** Nodes that keep many runs and remove one for each start, in turns with empty ones. The methods are in ../README.md. */
 import { randomUUID } from "node:crypto";
+import { mkdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
-import { resultChannel } from "../../../protocol/frozen/names.js";
-import { ownChannels } from "../../../protocol/names.js";
+import { storeName } from "../../../cluster/snapshots/install.js";
+import { poll } from "../../../src/cli/local/cluster-status.js";
 import type { Found } from "../figures.js";
-import type { Connection } from "../load/connection.js";
-import { sum } from "../load/statistics.js";
-import { usageOf } from "../load/usage.js";
-import { expectAnswer } from "../load/workload.js";
-import type { BenchOptions } from "../options.js";
+import { Clock } from "../full/clock.js";
+import { copyToNode } from "../full/copy.js";
+import { fillStore, type Filled } from "../full/fill.js";
+import { Paced } from "../full/paced.js";
+import { recordTape } from "../full/tape.js";
+import { freeze, thaw, whileThawed } from "../load/freeze.js";
+import { median, rangeOf } from "../load/statistics.js";
+import { diskBytes } from "../load/usage.js";
+import { isChosen, type BenchOptions } from "../options.js";
 import { SlctCluster } from "../slct.js";
-import { measureRound, type Round } from "../workflows/round.js";
-import { openSlct, type SlctEngine } from "../workflows/slct-engine.js";
-import { nodesText, oneStep, type WorkflowLoad } from "../workflows/workloads.js";
+import type { Engine } from "../workflows/engine.js";
+import { openSlct } from "../workflows/slct-engine.js";
+import { mixedRuns, nodesText, oneStep, type Run } from "../workflows/workloads.js";
 
 /** For a restart, and for a new member. */
 const readyMsMax = 3_600_000;
-const copiesPerBatch = 100;
-const copiers = 8;
-/** A node that has refused copies gets this time to write. */
-const restMs = 100;
-/** Memory is read so often while the cluster is filled. */
-const samples = 5;
-/** Runs expire at this share of the empty cluster's rate, which is about the rate at which the full one starts them. */
-const deletedShare = 0.5;
+/** A smaller number after `--full` means minutes of filling, as in release 0.4.0. */
+const runsMin = 1000;
 
-/** Random IDs are the hard case for the store: each new key falls between old ones. */
-const load: WorkflowLoad = {
-  ...oneStep,
-  run: (programs) => oneStep.run({ ...programs, chain: (_, input) => programs.chain(randomUUID(), input) }),
-};
+interface Setup {
+  readonly dir: string;
+  readonly options: BenchOptions;
+  readonly filled: Filled;
+  readonly nodes: number;
+  readonly run: Run;
+  readonly found: Found;
+}
 
-/** The empty cluster is measured before and after, because the speed of the machine drifts. */
+interface Nodes {
+  readonly cluster: SlctCluster;
+  readonly clock: Clock;
+}
+
 export async function full(dir: string, options: BenchOptions, found: Found): Promise<void> {
-  const retention = String(options.count * 60_000);
-  const flags = ["--retention-ms", retention, "--request-memory-ms", retention];
+  const { count, clusterVersion, only } = options;
+  const run = withRandomIds(options.mixed ? mixedRuns : [oneStep.run]);
+  const tape = await recordTape(run, clusterVersion);
+  const kind = `${options.mixed ? "mixed" : "one-step"}-v${tape.settings.version}`;
+  const endMs = Date.now() + count * 60_000;
+  const isFull = (runs: number) => (count < runsMin ? Date.now() > endMs : runs >= count);
+  const filled = await fillStore(join(options.data ?? dir, `full-${kind}`), tape, isFull);
+  found(`${kind}, ${filled.runs} runs`, { diskMb: diskBytes(filled.dir) / 1e6 });
   for (const nodes of options.nodes) {
-    const open = (name: string, flags: readonly string[] = []) =>
-      SlctCluster.open({ dir: join(dir, `${name}-${nodes}`), nodes, flags });
-    const ofEmpty = async (name: string) => using(await open(name), (cluster) => measure(cluster, options, load));
-    const before = await ofEmpty("before");
-    const oldest = paced(options, deletedShare * before.perSecond);
-    const { round, ...figures } = await using(await open("full", flags), (one) => fillAndMeasure(one, options, oldest));
-    const after = await ofEmpty("after");
-    const emptyPerSecond = [before.perSecond, after.perSecond];
-    found(`filled for ${options.count} minutes, ${nodesText(nodes)}`, {
-      perSecond: round.perSecond,
-      ratio: round.perSecond / (sum(emptyPerSecond) / 2),
-      emptyPerSecond,
-      p99Ms: round["p99Ms"] ?? NaN,
-      emptyP99Ms: [before, after].map((one) => one["p99Ms"] ?? NaN),
-      ...figures,
+    const named: Found = (text, values) => found(`${kind}, ${filled.runs} runs, ${nodesText(nodes)}, ${text}`, values);
+    const setup = { dir, options, filled, nodes, run, found: named };
+    if (isChosen("rate", only)) await onNodes(setup, filled.dueMs, (one) => compare(setup, one, "rate"));
+    if (isChosen("restart", only) || isChosen("check", only))
+      await onNodes(setup, filled.dueMs, (one) => restart(setup, one));
+    if (nodes === 1 && (isChosen("join", only) || isChosen("member", only)))
+      await onNodes(setup, filled.endedMs, (one) => newMember(setup, one));
+  }
+}
+
+/** Takes the kinds of runs in turn. Random IDs are the hard case for the store: each new key falls between old ones. */
+function withRandomIds(kinds: readonly Run[]): Run {
+  let started = 0;
+  return (programs) =>
+    (kinds[started++ % kinds.length] as Run)({
+      ...programs,
+      chain: (_, input) => programs.chain(randomUUID(), input),
+      fanOut: (_, input) => programs.fanOut(randomUUID(), input),
+      signalled: (_, input) => programs.signalled(randomUUID(), input),
     });
+}
+
+/** @param clockMs the first time of nodes that get a copy of the filled store. Undefined: the nodes are empty */
+async function onNodes(
+  { dir: parent, options, filled, nodes }: Setup,
+  clockMs: number | undefined,
+  use: (nodes: Nodes) => Promise<void>,
+): Promise<void> {
+  const dir = join(parent, clockMs === undefined ? "empty" : "full");
+  mkdirSync(dir);
+  const clock = new Clock(join(dir, "clock"), clockMs ?? filled.dueMs);
+  const cluster = await SlctCluster.open({
+    dir,
+    nodes,
+    flags: options.clusterVersion === undefined ? [] : ["--cluster-version-max", String(options.clusterVersion)],
+    preload: clock.launch(nodes),
+    ...(options.cpuProf && clockMs !== undefined && { profileDir: options.out }),
+    ...(clockMs !== undefined && { prepare: (file, node) => copyToNode(filled, file, node) }),
+  });
+  await use({ cluster, clock }).finally(() => cluster.stop());
+  rmSync(dir, { recursive: true });
+}
+
+async function underLoad(
+  { options, run }: Setup,
+  nodes: Nodes,
+  use: (paced: Paced, engine: Engine) => Promise<void>,
+): Promise<void> {
+  const engine = await openSlct(nodes.cluster);
+  try {
+    const paced = new Paced({ ...nodes, engine, run, connections: options.connections[0] ?? 64 });
+    await paced.round(options.warmupSeconds);
+    await use(paced, engine);
+  } finally {
+    thaw(engine);
+    await engine.stop();
   }
 }
 
-function paced(options: BenchOptions, perSecond: number): WorkflowLoad {
-  const runMs = (1000 * connectionsOf(options)) / perSecond;
-  return { ...load, run: async (programs) => void (await Promise.all([load.run(programs), pause(runMs)])) };
+/** The filled store must not run out of old runs. */
+function runsToMeasure({ options, filled }: Setup): number {
+  return Math.min(options.runs, filled.runs / 2);
 }
 
-function connectionsOf({ connections }: BenchOptions): number {
-  return connections[0] ?? 64;
-}
-
-async function fillAndMeasure(cluster: SlctCluster, options: BenchOptions, oldest: WorkflowLoad) {
-  const endMs = Date.now() + options.count * 60_000;
-  const { perSecond: deletedPerSecond } = await measure(cluster, options, oldest);
-  const data = await withWorker(cluster, finishedData);
-  await cluster.stop();
-  await cluster.restartAll([], readyMsMax);
-  const ownMiBWhileFilled: number[] = [];
-  for (let left = samples; left > 0; left--) {
-    await copyUntil(cluster, data, Date.now() + (endMs - Date.now()) / left);
-    ownMiBWhileFilled.push(Math.max(...cluster.pids.map((pid) => usageOf(pid).ownMiB)));
-  }
-  const keptRuns = await doneIn(cluster);
-  const round = await measure(cluster, options, load);
-  return {
-    round,
-    deletedPerSecond,
-    keptRuns,
-    growth: (await doneIn(cluster)) - keptRuns,
-    ownMiBWhileFilled,
-    ownMiB: cluster.pids.map((pid) => usageOf(pid).ownMiB),
-    diskMb: cluster.disk().map((bytes) => bytes / 1e6),
-    restartMs: await timeOf(() => cluster.restartAll([], readyMsMax)),
-    catchUpMs: await timeOf(() => cluster.addMember(readyMsMax)),
-  };
-}
-
-async function doneIn(cluster: SlctCluster): Promise<number> {
-  return Math.min(...(await cluster.metrics('slct_states{status="done"}')));
-}
-
-/** The `Data` of a run that has ended. */
-async function finishedData(engine: SlctEngine): Promise<unknown> {
-  await engine.chain("original", { seed: 1, count: 1 });
-  return (await engine.client.getState("chain/original")).Data;
-}
-
-async function copyUntil(cluster: SlctCluster, data: unknown, endMs: number): Promise<void> {
-  const copier = async (_: unknown, n: number) => {
-    const connection = await cluster.open(n);
-    while (Date.now() < endMs) await copy(connection, data);
-    connection.close();
-  };
-  await Promise.all(Array.from({ length: copiers }, copier));
-}
-
-async function copy(connection: Connection, Data: unknown): Promise<void> {
-  const Requests = Array.from({ length: copiesPerBatch }, () => {
-    const id = `chain/${randomUUID()}`;
-    const Body = { Data, Own: ownChannels(id), Close: [{ Chan: resultChannel(id), Value: { value: 1 } }] };
-    return { Method: "PUT", Path: `/state/${encodeURIComponent(id)}`, RequestId: randomUUID(), Body };
-  });
-  const { body } = await connection.request("POST", "/batch", JSON.stringify({ ShareIndex: true, Requests }));
-  const { Answers } = JSON.parse(body.toString()) as { Answers?: readonly { readonly Status: number }[] };
-  const refused = Answers?.filter(({ Status }) => Status !== 201);
-  expectAnswer(refused?.every(({ Status }) => Status === 503) === true, "copies", body);
-  if (refused?.length) await pause(restMs);
-}
-
-function measure(cluster: SlctCluster, options: BenchOptions, workload: WorkflowLoad): Promise<Round> {
-  return withWorker(cluster, async (engine) => {
-    const round = (seconds: number) => measureRound(engine, workload, { seconds, connections: connectionsOf(options) });
-    await round(options.warmupSeconds);
-    return round(options.seconds);
+/** Each round of the empty nodes lies between two of the full ones, which cancels a steady drift of the machine. */
+function compare(setup: Setup, nodes: Nodes, name: string): Promise<void> {
+  const { options, found } = setup;
+  return underLoad(setup, nodes, async (full, fullEngine) => {
+    const fullFigures = await full.watch();
+    freeze(fullEngine);
+    await onNodes(setup, undefined, (emptyNodes) =>
+      underLoad(setup, emptyNodes, async (empty, emptyEngine) => {
+        const emptyFigures = await empty.watch();
+        freeze(emptyEngine);
+        const ratios: number[] = [];
+        while (full.runs < runsToMeasure(setup)) {
+          const before = await whileThawed(fullEngine, () => full.round(options.seconds));
+          const emptyRate = await whileThawed(emptyEngine, () => empty.round(options.seconds));
+          const after = await whileThawed(fullEngine, () => full.round(options.seconds));
+          ratios.push((before + after) / 2 / emptyRate);
+        }
+        const totalRatio = full.runs / full.seconds / (empty.runs / empty.seconds);
+        found(name, { ratio: median(ratios), range: rangeOf(ratios), totalRatio, rounds: ratios.length });
+        found(`${name}, full`, await whileThawed(fullEngine, fullFigures));
+        found(`${name}, empty`, await whileThawed(emptyEngine, emptyFigures));
+      }),
+    );
   });
 }
 
-async function withWorker<T>(cluster: SlctCluster, use: (engine: SlctEngine) => Promise<T>): Promise<T> {
-  return using(await openSlct(cluster), use);
+/** Kills the nodes after a load. They then check all records in the background, and write a mark at the end. */
+async function restart(setup: Setup, nodes: Nodes): Promise<void> {
+  const { cluster, clock } = nodes;
+  await underLoad(setup, nodes, () => Promise.resolve());
+  if (setup.nodes > 1) clock.set(1);
+  setup.found("restart", { seconds: await secondsOf(() => cluster.restartAll(cluster.flags, readyMsMax)) });
+  if (!isChosen("check", setup.options.only)) return;
+  const readyMs = Date.now();
+  const checkedMs = () =>
+    Math.min(...cluster.ids.map((id) => statSync(join(cluster.dataDir(id), storeName, "unchecked")).mtimeMs));
+  await underLoad(setup, nodes, async (paced) => {
+    const figures = await paced.watch();
+    do await paced.round(setup.options.seconds);
+    while (checkedMs() < readyMs && paced.runs < runsToMeasure(setup));
+    const checkSeconds = checkedMs() < readyMs ? NaN : (checkedMs() - readyMs) / 1000;
+    setup.found("check", { checkSeconds, ...(await figures()) });
+  });
 }
 
-function using<S extends { stop(): Promise<void> }, T>(subject: S, use: (subject: S) => Promise<T>): Promise<T> {
-  return use(subject).finally(() => subject.stop());
+/** No run is due while the member joins. It then leads alone, as the old node did. */
+async function newMember(setup: Setup, nodes: Nodes): Promise<void> {
+  const { cluster, clock } = nodes;
+  const seconds = await secondsOf(() => cluster.addMember(readyMsMax));
+  const canSearch = async () =>
+    (await fetch(`${cluster.apis.at(-1)}/state?limit=1&status=done`)).status !== 503 || undefined;
+  setup.found("join", { seconds, searchSeconds: await secondsOf(() => poll(canSearch, readyMsMax)) });
+  if (!isChosen("member", setup.options.only)) return;
+  await cluster.removeMember(cluster.ids[0] ?? "");
+  clock.set(1, setup.filled.dueMs);
+  await compare(setup, nodes, "member");
 }
 
-async function timeOf(work: () => Promise<void>): Promise<number> {
+async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const beganMs = performance.now();
   await work();
-  return performance.now() - beganMs;
+  return (performance.now() - beganMs) / 1000;
 }

@@ -92,6 +92,9 @@ export const workflowLoads: readonly WorkflowLoad[] = [
   },
 ];
 
+/** Runs of one step, with a journal, with a signal, and with three children. */
+export const mixedRuns: readonly Run[] = [chain(1), chain(10), signalled, fanOut(3)];
+
 /** The name of a figure: `W1 one step, c=64, 3 nodes`. */
 export function figureName(load: WorkflowLoad, connections: number, where: string): string {
   return `${load.label} ${load.name}, c=${load.atATime ?? connections}, ${where}`;
