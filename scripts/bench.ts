@@ -51,8 +51,6 @@ async function main(options: BenchOptions): Promise<void> {
     process.stderr.write(`${tables([figure])}\n`);
   };
   await measureAll(mode, options, found);
-  // The engines of one workload are measured minutes apart, but read together.
-  if (mode === "workflows") figures.sort((a, b) => a.name.localeCompare(b.name));
   process.stdout.write(`${[tables(figures), ...judgedRows(figures)].join("\n")}\n`);
   if (options.cpuProf) process.stdout.write(`\n${profileText(out, hottestCount)}\n`);
 }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { WrongAnswer } from "../../tools/bench/load/workload.js";
 import { parseOptions } from "../../tools/bench/options.js";
 import { growth } from "../../tools/bench/runs/kept-runs.js";
-import { multiples } from "../../tools/bench/runs/workflows.js";
+import { ratios } from "../../tools/bench/runs/workflows.js";
 import {
   advance,
   cartAfter,
@@ -61,10 +61,9 @@ test("the growth of memory leaves out the first half, in which caches fill", () 
   expect(growth(samples)).toEqual({ heapBytes: 0, heapRatio: 1, ownBytes: 1024, ownRatio: 2 });
 });
 
-test("slct is compared with the faster peer, but three nodes not with one PostgreSQL", () => {
-  const rates = { slct: 600, restate: 200, dbos: 300 };
-  expect(multiples(rates, 1)).toEqual({ restateRatio: 3, dbosRatio: 2, peerPerSecond: 300, ratio: 2 });
-  expect(multiples(rates, 3)).toMatchObject({ ratio: 3 });
+test("engines are compared round by round, so that a change of the machine's speed cancels out", () => {
+  const rounds = (...rates: number[]) => rates.map((perSecond) => ({ perSecond }));
+  expect(ratios(rounds(100, 300, 400), rounds(50, 300, 100))).toMatchObject({ ratio: 2, range: [1, 4] });
 });
 
 test.each([

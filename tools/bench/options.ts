@@ -9,7 +9,7 @@ export const usage = `usage: npm run bench -- [what] [how]
 what, one of
   (nothing)        every primitive in a closed loop
   --workflows      ${workflowLoads.map(({ label, name }) => `${label} ${name}`).join(", ")};
-                   with --peer restate,dbos also on these; DBOS always has one PostgreSQL without a replica
+                   with --peer restate,dbos also on these; DBOS has no replica, and is compared only with one node
   --rate N         an open loop: N operations begin per second, for every workload that can do this
   --peer NAME      the primitives of etcd or restate, alternately with slct; prints the ratio of the medians
   --failover N     kills the leader N times under load
@@ -38,6 +38,7 @@ how
   --rounds N         with --peer, --security, --backup, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1);
                      with --full: how many runs to measure (600000)
+  --against DIR      with --workflows: another built checkout of slct, as one more engine
   --mixed            with --full: also runs with ten steps, signals and children
   --cluster-version N  with --full: the format of the records (the newest)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
@@ -93,6 +94,7 @@ export interface BenchOptions {
   readonly stepMs: number;
   readonly rounds: number;
   readonly runs: number;
+  readonly against: string | undefined;
   readonly mixed: boolean;
   readonly clusterVersion: number | undefined;
   readonly data: string | undefined;
@@ -135,6 +137,7 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
     stepMs: values["step-ms"] === undefined ? 0 : positive("--step-ms", values["step-ms"]),
     rounds: positive("--rounds", values.rounds ?? usual.rounds),
     runs: positive("--runs", values.runs ?? (mode === "full" ? "600000" : "1")),
+    against: values.against,
     mixed: values.mixed ?? false,
     clusterVersion:
       values["cluster-version"] === undefined ? undefined : positive("--cluster-version", values["cluster-version"]),
@@ -201,6 +204,7 @@ function parseFlags(argv: readonly string[]) {
     "step-ms": text,
     rounds: text,
     runs: text,
+    against: text,
     mixed: yes,
     "cluster-version": text,
     data: text,

@@ -47,6 +47,8 @@ export interface SlctOptions {
   readonly watchHeap?: boolean;
   /** Flags of Node.js and variables that load a part of the benchmark into each node. */
   readonly preload?: { readonly flags: readonly string[]; readonly env: Readonly<Record<string, string>> };
+  /** Another built checkout of slct, whose nodes run instead. */
+  readonly checkout?: string;
   /** Fills the data directory of a node before its first start. */
   readonly prepare?: (
     cluster: ClusterFile,
@@ -131,7 +133,11 @@ export class SlctCluster implements Subject<Connection> {
 
   /** The heap of each node after a garbage collection. */
   liveHeapsMiB(): Promise<number[]> {
-    return Promise.all(this.ids.map((id) => liveHeapMiB(this.#node(id).pid, this.#heapFile(id))));
+    return Promise.all(this.ids.map((id) => this.liveHeapMiB(id)));
+  }
+
+  liveHeapMiB(id: string): Promise<number> {
+    return liveHeapMiB(this.#node(id).pid, this.#heapFile(id));
   }
 
   #heapFile(id: string): string {
@@ -164,9 +170,10 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   start(id: string): void {
-    const { watchSteps, watchHeap, preload } = this.#options;
+    const { watchSteps, watchHeap, preload, checkout } = this.#options;
+    const program = checkout === undefined ? mainFile : resolve(checkout, "dist/src/main.js");
     const probes = [...(watchSteps ? watchFlags : []), ...(watchHeap ? heapFlags : [])];
-    const command = [process.execPath, ...this.profileFlags(id), ...probes, ...(preload?.flags ?? []), mainFile];
+    const command = [process.execPath, ...this.profileFlags(id), ...probes, ...(preload?.flags ?? []), program];
     const env = {
       ...preload?.env,
       ...(watchSteps && watchVariables(this.#stepsFile(id))),

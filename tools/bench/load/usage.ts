@@ -1,5 +1,5 @@
 /** CPU, memory, open files and disk space of processes. It reads /proc, which only Linux has. */
-import { readFileSync, readdirSync, statSync, statfsSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, statSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 
 const ticksPerSecond = 100;
@@ -49,6 +49,13 @@ function statOf(pid: number): string[] {
  */
 export function writtenBytes(pid: number): number {
   return Number(/^wchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
+}
+
+/** Bytes that all processes have written to the device of `dir`; NaN if it is no block device. */
+export function deviceWrittenBytes(dir: string): number {
+  const { dev } = statSync(dir);
+  const file = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}/stat`;
+  return existsSync(file) ? Number(readFileSync(file, "utf8").trim().split(/\s+/)[6]) * 512 : NaN;
 }
 
 /** Running child processes, in the order in which they were started. */

@@ -1,71 +1,149 @@
 /**
- * Measures the same workflows on slct and its peers. Only one engine runs at a time, because an idle one also needs CPU,
- * for heartbeats and to merge its files.
+ * Measures the same workflows on slct and its peers. A machine changes its speed within minutes, so the engines take turns in
+ * short rounds, and all others are frozen meanwhile.
  */
 import { join } from "node:path";
 import type { Found, Values } from "../figures.js";
+import { freeze, thaw, whileThawed } from "../load/freeze.js";
+import { median, rangeOf } from "../load/statistics.js";
+import { deviceWrittenBytes } from "../load/usage.js";
 import { isChosen, type BenchOptions } from "../options.js";
 import { openDbos } from "../peers/dbos.js";
 import { openRestateEngine } from "../peers/restate-engine.js";
-import { SlctCluster } from "../slct.js";
+import { SlctCluster, type SlctOptions } from "../slct.js";
+import { openCheckout } from "../workflows/checkout.js";
 import type { Engine } from "../workflows/engine.js";
 import { canRunWorkflows } from "../workflows/python-worker.js";
 import { measureRound, type Round } from "../workflows/round.js";
 import { openSlct } from "../workflows/slct-engine.js";
-import { figureName, nodesText, workflowLoads, type WorkflowLoad } from "../workflows/workloads.js";
+import { figureName, nodesText, oneStep, workflowLoads, type WorkflowLoad } from "../workflows/workloads.js";
 
 interface Row {
   readonly load: WorkflowLoad;
   readonly connections: number;
 }
 
-type Report = (row: Row, round: Round) => void;
-
 export async function workflows(dir: string, options: BenchOptions, found: Found): Promise<void> {
-  const { peers, peerCache: cache } = options;
-  if (rowsOf(options).length === 0) throw new Error("--only names no workflow: see --help");
-  const python = pythonOf(options);
-  const rates = new Map<string, number>();
-  const nameOf = ({ load, connections }: Row, where: string) => figureName(load, connections, where);
-  const measurePeer = (engine: Engine, where: string) =>
-    measureAndStop(engine, options, (row, round) => {
-      rates.set(nameOf(row, where), round.perSecond);
-      found(nameOf(row, where), round);
-    });
-  const dbos = "DBOS, 1 PostgreSQL";
-  if (peers.includes("dbos")) await measurePeer(await openDbos({ dir, cache }), dbos);
+  const rows = rowsOf(options);
+  if (rows.length === 0) throw new Error("--only names no workflow: see --help");
   for (const nodes of options.nodes) {
-    const own = join(dir, `nodes-${nodes}`);
-    const restate = `Restate, ${nodesText(nodes)}`;
-    if (peers.includes("restate"))
-      await measurePeer(await openRestateEngine({ dir: own, cache, size: nodes }), restate);
-    const inPython = `Python, ${nodesText(nodes)}`;
-    if (python !== undefined)
-      await withCluster({ nodes, name: `python-${nodes}` }, async (cluster) =>
-        measurePeer(await openSlct(cluster, python), inPython),
-      );
-    const report: Report = (row, round) => {
-      const others = { restate: rates.get(nameOf(row, restate)), dbos: rates.get(nameOf(row, dbos)) };
-      const pythonRate = rates.get(nameOf(row, inPython));
-      found(nameOf(row, nodesText(nodes)), {
-        ...round,
-        ...multiples({ slct: round.perSecond, ...others }, nodes),
-        ...(pythonRate !== undefined && { pythonPerSecond: pythonRate, pythonShare: pythonRate / round.perSecond }),
-      });
-    };
-    await withCluster({ nodes, name: `nodes-${nodes}` }, async (cluster) =>
-      measureAndStop(await openSlct(cluster), options, report),
-    );
+    const engines = new Map<string, Engine>();
+    try {
+      for (const [name, open] of openersOf(dir, nodes, options)) {
+        const engine = await open();
+        engines.set(name, engine);
+        await warmUp(engine, rows, options);
+        freeze(engine);
+      }
+      for (const row of rows) {
+        const rounds = await inTurns(engines, row, { ...options, dir });
+        const named: Found = (text, values) =>
+          found(figureName(row.load, row.connections, nodesText(nodes) + text), values);
+        report(rounds, named);
+      }
+    } finally {
+      for (const engine of engines.values()) {
+        thaw(engine);
+        await engine.stop();
+      }
+    }
   }
+}
 
-  async function withCluster(
-    { nodes, name }: { readonly nodes: number; readonly name: string },
-    use: (cluster: SlctCluster) => Promise<void>,
-  ): Promise<void> {
-    const profile = options.cpuProf && { profileDir: join(options.out, name) };
-    const cluster = await SlctCluster.open({ dir: join(dir, name), nodes, ...profile });
-    await use(cluster).finally(() => cluster.stop());
+/** DBOS has no replica, so it is compared only with one node. */
+function openersOf(dir: string, nodes: number, options: BenchOptions): Map<string, () => Promise<Engine>> {
+  const { peers, peerCache: cache, against: checkout } = options;
+  const onCluster = async (
+    name: string,
+    open: (cluster: SlctCluster) => Promise<Engine>,
+    more: Partial<SlctOptions> = {},
+  ) => {
+    const profile = options.cpuProf && { profileDir: join(options.out, `${name}-${nodes}`) };
+    const cluster = await SlctCluster.open({ dir: join(dir, `${name}-${nodes}`), nodes, ...profile, ...more });
+    const engine = await open(cluster);
+    return { ...engine, stop: () => engine.stop().finally(() => cluster.stop()) };
+  };
+  const python = pythonOf(options);
+  const openers = new Map<string, () => Promise<Engine>>([["slct", () => onCluster("nodes", openSlct)]]);
+  if (peers.includes("restate"))
+    openers.set("Restate", () => openRestateEngine({ dir: join(dir, `restate-${nodes}`), cache, size: nodes }));
+  if (peers.includes("dbos") && nodes === 1) openers.set("DBOS", () => openDbos({ dir, cache }));
+  if (python !== undefined) openers.set("Python", () => onCluster("python", (cluster) => openSlct(cluster, python)));
+  if (checkout !== undefined) {
+    const open = (cluster: SlctCluster) => openCheckout(cluster, { checkout, dir: join(dir, `against-${nodes}`) });
+    openers.set("other checkout", () => onCluster("against", open, { checkout }));
   }
+  return openers;
+}
+
+function canRun(engine: Engine, { load }: Row): boolean {
+  return engine.queue !== undefined || !load.needsQueue;
+}
+
+async function warmUp(engine: Engine, rows: readonly Row[], { warmupSeconds }: BenchOptions): Promise<void> {
+  for (const { load, connections } of rows.filter((row) => canRun(engine, row)))
+    await measureRound(
+      engine,
+      { ...load, run: load.warmup ?? load.run },
+      { seconds: warmupSeconds / rows.length, connections },
+    );
+}
+
+/** Each round begins with another engine. @returns the rounds of each engine */
+async function inTurns(
+  engines: ReadonlyMap<string, Engine>,
+  row: Row,
+  { rounds, seconds, dir }: BenchOptions & { readonly dir: string },
+): Promise<Map<string, Round[]>> {
+  const { load, connections } = row;
+  const order = [...engines].filter(([, engine]) => canRun(engine, row));
+  const measured = new Map(order.map(([name]): [string, Round[]] => [name, []]));
+  for (let round = 0; round < rounds; round++) {
+    for (const [name, engine] of order) {
+      await whileThawed(engine, async () => {
+        // These runs open the connections that have timed out meanwhile.
+        await measureRound(engine, oneStep, { seconds: seconds / 10, connections });
+        const counters = async () => ({ ...(await engine.counters?.()), diskKb: deviceWrittenBytes(dir) / 1000 });
+        measured.get(name)?.push(await measureRound({ ...engine, counters }, load, { seconds, connections }));
+      });
+    }
+    order.push(...order.splice(0, 1));
+  }
+  return measured;
+}
+
+/** The figure of slct has its ratio to the faster peer. That of each other engine has the ratios of slct to it. */
+function report(rounds: ReadonlyMap<string, readonly Round[]>, found: Found): void {
+  const ours = rounds.get("slct") ?? [];
+  const rateOf = (one: readonly Round[]) => median(one.map(({ perSecond }) => perSecond));
+  const peers = [rounds.get("Restate"), rounds.get("DBOS")].filter((one) => one !== undefined);
+  const [faster] = peers.sort((a, b) => rateOf(b) - rateOf(a));
+  found("", { ...medians(ours), ...(faster && { peerPerSecond: rateOf(faster), ...ratios(ours, faster) }) });
+  for (const [name, theirs] of rounds)
+    if (name !== "slct") found(`, ${name}`, { ...medians(theirs), ...ratios(ours, theirs) });
+}
+
+function medians(rounds: readonly Round[]): Values {
+  const names = Object.keys(rounds[0] ?? {});
+  return Object.fromEntries(names.map((name) => [name, median(rounds.map((round) => round[name] ?? NaN))]));
+}
+
+/** Divides each of our rounds by the same round of the other engine. */
+export function ratios(ours: readonly Round[], theirs: readonly Round[]): Values {
+  const of = (...names: string[]) => {
+    const total = (round: Round | undefined) => names.reduce((all, name) => all + (round?.[name] ?? NaN), 0);
+    return ours.map((round, at) => total(round) / total(theirs[at]));
+  };
+  const cpu = of("nodesCpuMs", "workerCpuMs", "clientCpuMs");
+  return {
+    ratio: median(of("perSecond")),
+    range: rangeOf(of("perSecond")),
+    cpuRatio: median(cpu),
+    cpuRange: rangeOf(cpu),
+    nodesCpuRatio: median(of("nodesCpuMs")),
+    workerCpuRatio: median(of("workerCpuMs")),
+    clientCpuRatio: median(of("clientCpuMs")),
+  };
 }
 
 /** @throws Error if the interpreter that was asked for is unfit */
@@ -78,43 +156,10 @@ function pythonOf({ python }: BenchOptions): string | undefined {
   return undefined;
 }
 
-/** `ratio` compares with the faster peer. DBOS has no replica, so it counts there only against one node. */
-export function multiples(
-  { slct, restate, dbos }: { slct: number; restate: number | undefined; dbos: number | undefined },
-  nodes: number,
-): Values {
-  const peerPerSecond = Math.max(restate ?? 0, nodes === 1 ? (dbos ?? 0) : 0);
-  return {
-    ...(restate !== undefined && { restateRatio: slct / restate }),
-    ...(dbos !== undefined && { dbosRatio: slct / dbos }),
-    ...(peerPerSecond > 0 && { peerPerSecond, ratio: slct / peerPerSecond }),
-  };
-}
-
 export function rowsOf({ connections, only }: BenchOptions): Row[] {
   return workflowLoads
     .flatMap((load) =>
       (load.atATime === undefined ? connections : [load.atATime]).map((connections) => ({ load, connections })),
     )
     .filter(({ load, connections }) => isChosen(figureName(load, connections, ""), only));
-}
-
-/** Reports the round with the median rate of each workload. */
-async function measureAndStop(engine: Engine, options: BenchOptions, report: Report): Promise<void> {
-  const rows = rowsOf(options).filter(({ load }) => engine.queue !== undefined || !load.needsQueue);
-  try {
-    for (const { load, connections } of rows) {
-      const seconds = options.warmupSeconds / rows.length;
-      await measureRound(engine, { ...load, run: load.warmup ?? load.run }, { seconds, connections });
-    }
-    for (const row of rows) {
-      const rounds: Round[] = [];
-      while (rounds.length < options.rounds)
-        rounds.push(await measureRound(engine, row.load, { seconds: options.seconds, connections: row.connections }));
-      const middle = rounds.sort((a, b) => a.perSecond - b.perSecond)[rounds.length >> 1];
-      if (middle !== undefined) report(row, middle);
-    }
-  } finally {
-    await engine.stop();
-  }
 }
