@@ -18,6 +18,7 @@ import { parseOptions, usage, type BenchOptions, type Mode } from "../tools/benc
 import { comparePeer } from "../tools/bench/peers/pairs.js";
 import { backup } from "../tools/bench/runs/backup.js";
 import { budget } from "../tools/bench/runs/budget.js";
+import { cold } from "../tools/bench/runs/cold.js";
 import { deployments } from "../tools/bench/runs/deployments.js";
 import { failover } from "../tools/bench/runs/failover.js";
 import { full } from "../tools/bench/runs/full.js";
@@ -82,6 +83,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return keptRuns((use, nodes = 1) => onCluster(options, use, { nodes, watchHeap: true }), options, found);
     case "full":
       return inDirectory(options, (dir) => full(dir, options, found));
+    case "cold":
+      return onCluster(options, (cluster) => cold(cluster, options, found), { nodes: 1 });
     case "soak":
       return onCluster(options, (cluster) => soak(cluster, options.count, connections, found));
     case "process":

@@ -14,6 +14,7 @@ const titles = {
   scale: "Scale",
   kept: "Runs that a node keeps: own memory is anonymous RSS; memory for each run is the growth in the second half",
   full: "Nodes that keep many runs, in turns with empty ones: CPU and tables written are for each run and node",
+  cold: "Orders in each of the first seconds of a process, as a share of the warm rate",
   soak: "All workloads in turn, for minutes",
   process: "One process with many steps of 4 KiB",
   deployments: "Processes during deployments: how much later than undisturbed ones",

@@ -19,6 +19,7 @@ what, one of
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
   --full N         nodes with N runs (below 1000: filled for N minutes), in turns with empty ones; --only takes
                    fill, rate, restart, check, join and member; --data keeps the filled store
+  --cold S         the rate of orders in each of the first S seconds of a new node, and of a new worker
   --soak M         all workloads in turn for M minutes: do memory, files and log grow?
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
@@ -59,6 +60,7 @@ const modes = {
   scale: "scale",
   "kept-runs": "kept",
   full: "full",
+  cold: "cold",
   soak: "soak",
   process: "process",
   deployments: "deployments",
@@ -73,6 +75,7 @@ export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   backup: { warmup: "15", nodes: "1,3" },
+  cold: { warmup: "10", rounds: "3" },
   full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
   peer: { seconds: "3", warmup: "1" },
@@ -186,6 +189,7 @@ function parseFlags(argv: readonly string[]) {
     scale: text,
     "kept-runs": text,
     full: text,
+    cold: text,
     soak: text,
     process: text,
     deployments: text,
