@@ -79,6 +79,8 @@ async function onNodes(
   const dir = join(parent, clockMs === undefined ? "empty" : "full");
   mkdirSync(dir);
   const clock = new Clock(join(dir, "clock"), clockMs ?? filled.dueMs);
+  // Runs that became due during the start would be removed in the first rounds. Members need a clock that moves.
+  if (nodes === 1 && clockMs === filled.dueMs) clock.set(0, clockMs);
   const cluster = await SlctCluster.open({
     dir,
     nodes,
