@@ -167,6 +167,8 @@ async function newMember(setup: Setup, nodes: Nodes): Promise<void> {
     (await fetch(`${cluster.apis.at(-1)}/state?limit=1&status=done`)).status !== 503 || undefined;
   setup.found("join", { seconds, searchSeconds: await secondsOf(() => poll(canSearch, readyMsMax)) });
   if (!isChosen("member", setup.options.only)) return;
+  const isVoter = async () => Math.min(...(await cluster.metrics("slct_raft_voters"))) === 2 || undefined;
+  await poll(isVoter, readyMsMax);
   await cluster.removeMember(cluster.ids[0] ?? "");
   clock.set(1, setup.filled.dueMs);
   await compare(setup, nodes, "member");
