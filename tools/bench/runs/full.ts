@@ -170,7 +170,7 @@ async function newMember(setup: Setup, nodes: Nodes): Promise<void> {
   const isVoter = async () => Math.min(...(await cluster.metrics("slct_raft_voters"))) === 2 || undefined;
   await poll(isVoter, readyMsMax);
   await cluster.removeMember(cluster.ids[0] ?? "");
-  clock.set(1, setup.filled.dueMs);
+  clock.set(0, setup.filled.dueMs);
   await compare(setup, nodes, "member");
 }
 
