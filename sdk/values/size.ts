@@ -38,14 +38,15 @@ export function survey(
     for (const item of value as readonly Json[]) survey(item, found);
     return found;
   }
-  for (const name in value) {
-    if (!isOwn(value, name)) continue;
+  const members = value as Readonly<Record<string, Json>>;
+  for (const name in members) {
+    if (!isOwn(members, name)) continue;
     if (name === "$slct") {
       found.hasNewForm = true;
       if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
     }
     found.bytesMax += name.length * characterBytesMax;
-    survey((value as Readonly<Record<string, Json>>)[name], found);
+    survey(members[name], found);
   }
   return found;
 }
