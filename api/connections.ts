@@ -4,7 +4,9 @@
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { SlctError } from "../protocol/errors.js";
+import type { Upgraded } from "./upgraded.js";
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
@@ -30,6 +32,8 @@ export class Connections {
   readonly #spare = new Set<Socket>();
   /** Idle before their first request. */
   readonly #unused = new Set<Socket>();
+  /** Node no longer closes these by itself. */
+  readonly #upgraded = new Set<Upgraded>();
 
   constructor(server: Server, limits: ConnectionLimits) {
     this.#server = server;
@@ -38,7 +42,13 @@ export class Connections {
     // For Node a connection is idle only after a request.
     server.closeIdleConnections = () => {
       for (const socket of this.#unused) if (socket.bytesRead === 0) socket.destroy();
+      for (const one of this.#upgraded) if (one.isIdle) one.close();
       closeIdle();
+    };
+    const closeAll = server.closeAllConnections.bind(server);
+    server.closeAllConnections = () => {
+      for (const one of this.#upgraded) one.close();
+      closeAll();
     };
     const isSecure = "setSecureContext" in server;
     // Of HTTPS the socket below the encryption is not the one that requests have.
@@ -77,6 +87,11 @@ export class Connections {
       this.#unused.delete(socket);
     });
     return true;
+  }
+
+  addUpgraded(socket: Duplex, upgraded: Upgraded): void {
+    this.#upgraded.add(upgraded);
+    socket.once("close", () => this.#upgraded.delete(upgraded));
   }
 
   /** Clients keep connections for requests that may never come. When there are many, others need the room. */

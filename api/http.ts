@@ -12,12 +12,14 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TlsOptions } from "node:tls";
 import type { Express } from "express";
+import { connectionPath, connectionProtocol } from "../protocol/connection.js";
 import { Connections, type ConnectionLimits } from "./connections.js";
 import { standingHeaders, type Standing } from "./exchange.js";
 import { checkDeclared } from "./wire/body.js";
 import { HttpRefusal, problemBody, retryAfterSeconds, toProblem } from "./problem.js";
 import type { ApiLimits } from "./rules.js";
 import { Stalls } from "./stalls.js";
+import type { Upgraded, UpgradeOptions } from "./upgraded.js";
 
 export interface HttpOptions extends Omit<ConnectionLimits, "keepAliveMs"> {
   /** All headers must have arrived within this time. */
@@ -50,6 +52,8 @@ interface Hardening extends HttpOptions {
   readonly limits: ApiLimits;
   /** Absent if the server is not that of a node. */
   readonly node?: Standing;
+  /** Takes over the connection of a request for an upgrade, or throws. Default: there are no upgrades. */
+  readonly upgrade?: (req: IncomingMessage, options: UpgradeOptions) => Upgraded;
 }
 
 export function hardenedServer(app: Express, options: Hardening): Server {
@@ -86,6 +90,19 @@ export function hardenedServer(app: Express, options: Hardening): Server {
     const isUpload = error.code === timeoutCode && uploads.get(socket)?.complete === false;
     if (!isUnused && !isUpload) onClientError(error, socket, node);
   });
+
+  const { upgrade } = options;
+  if (upgrade)
+    server.on("upgrade", (req: IncomingMessage, socket: Duplex, early: Buffer) => {
+      try {
+        checkForm(req, limits.headersMax);
+        if (early.length > 0 || !connections.admit(req)) throw noUpgrade;
+        connections.addUpgraded(socket, upgrade(req, { ...options, stalls }));
+      } catch {
+        // A single request gets the exact reason.
+        refuseSocket(socket, noUpgrade, node);
+      }
+    });
 
   function admit(req: IncomingMessage, res: ServerResponse, expectsContinue: boolean): void {
     try {
@@ -126,7 +143,19 @@ function newServer(options: ServerOptions, onRequest: RequestListener, secure: T
  * function inherits, and keeps each response as a hash table.
  */
 function presetClasses(app: Express): Pick<ServerOptions, "IncomingMessage" | "ServerResponse"> {
-  class ApiRequest extends IncomingMessage {}
+  class ApiRequest extends IncomingMessage {
+    declare asksForUpgrade: boolean | null;
+
+    /** Node.js takes a request from the routes if this is true. One that only offers another protocol, such as h2c, must stay. */
+    get upgrade(): boolean {
+      if (this.asksForUpgrade !== true) return false;
+      return this.method === "CONNECT" || (this.url === connectionPath && this.headers.upgrade === connectionProtocol);
+    }
+
+    set upgrade(isAsked: boolean | null) {
+      this.asksForUpgrade = isAsked;
+    }
+  }
   class ApiResponse<R extends IncomingMessage> extends ServerResponse<R> {}
   app.request = Object.setPrototypeOf(ApiRequest.prototype, app.request) as Express["request"];
   app.response = Object.setPrototypeOf(ApiResponse.prototype, app.response) as Express["response"];
@@ -225,6 +254,7 @@ const parserRefusals: Readonly<Record<string, HttpRefusal>> = {
   HPE_CHUNK_EXTENSIONS_OVERFLOW: new HttpRefusal(413, "too_large", "The chunk extensions are too large."),
   [timeoutCode]: new HttpRefusal(408, "bad_request", "The request was not here in time."),
 };
+const noUpgrade = new HttpRefusal(400, "bad_request", "This connection cannot be upgraded. Send single requests.");
 const malformed = new HttpRefusal(400, "bad_request", "The request is not valid HTTP/1.1.");
 
 function noTunnel(): HttpRefusal {

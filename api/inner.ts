@@ -29,7 +29,11 @@ export interface InnerRequest extends Inner {
  * @returns undefined if there is no such route
  * @throws SlctError `bad_id`, `bad_request`
  */
-export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequest): [Handler, Exchange] | undefined {
+export function openInner(
+  whole: Pick<Exchange, "api" | "caller" | "req" | "res">,
+  routes: InnerRoutes,
+  inner: InnerRequest,
+): [Handler, Exchange] | undefined {
   const { api, caller, req: outer, res } = whole;
   const { method, url, body, requestId, ifVersion } = inner;
   const { pattern, params } = readPath(method, url);
@@ -48,7 +52,8 @@ export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequ
   return [route.handler, { api, caller, req, res, params, query, inner }];
 }
 
-function readPath(method: string, url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
+/** @throws SlctError `bad_id` */
+export function readPath(method: string, url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
   const [path = ""] = url.split("?", 1);
   const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
   if (name === undefined || `${method} ${path}` === "GET /state/poll") return { pattern: path, params: {} };

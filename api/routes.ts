@@ -169,6 +169,11 @@ const inLines: InnerRoutes = new Map(
   [...ofStates].filter(([name]) => changes.has(name) || name === "GET /state/:id" || name === "GET /channel"),
 );
 
+/** An upgraded connection can also poll, because its end withdraws its one request. */
+export const whenUpgraded: InnerRoutes = new Map(
+  [...ofStates].filter(([name]) => inLines.has(name) || name === "GET /state/poll"),
+);
+
 async function closeChecked(exchange: Exchange): Promise<Reply> {
   await refuseReplacedPromise(exchange, ofStates);
   return closeChan(exchange);

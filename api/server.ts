@@ -26,12 +26,13 @@ import { createApiMetrics } from "./metrics.js";
 import { PageGuard } from "./page-guard.js";
 import { HttpRefusal } from "./problem.js";
 import { parseQuery } from "./wire/query.js";
-import { parametersOf, routes } from "./routes.js";
+import { parametersOf, routes, whenUpgraded } from "./routes.js";
 import type { Method, Route } from "./routes.js";
 import type { ApiLimits } from "./rules.js";
 import { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
 import { defaultTransferLimits, Transfers, type TransferLimits } from "./transfers.js";
+import { Upgraded, type UpgradeOptions } from "./upgraded.js";
 
 export interface ApiOptions {
   readonly clusterId?: string | undefined;
@@ -125,7 +126,8 @@ export function createServer(node: Node, options: ApiOptions): Server {
     void serve({ ...unknown, handler: () => Promise.reject(badPath) }, req, res);
   });
   const { http, certificate } = options;
-  return hardenedServer(app, { ...defaultHttpOptions, ...http, limits, certificate, node });
+  const upgrade = (req: IncomingMessage, given: UpgradeOptions) => new Upgraded(api, whenUpgraded, req, given);
+  return hardenedServer(app, { ...defaultHttpOptions, ...http, limits, certificate, node, upgrade });
 }
 
 interface Service {

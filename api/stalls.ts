@@ -29,7 +29,10 @@ export class Stalls {
   }
 
   /** Calls `serve`, unless the client has left and the request needs it or can have been repeated. */
-  unlessAbandoned({ url = "", headers, socket }: IncomingMessage, serve: () => void): void {
+  unlessAbandoned(
+    { url = "", headers, socket }: Pick<IncomingMessage, "url" | "headers" | "socket">,
+    serve: () => void,
+  ): void {
     if (!this.#beat() || !(needClient.test(url) || "request-id" in headers)) return serve();
     setImmediate(() => setImmediate(() => (socket.readable ? serve() : socket.destroy())));
   }

@@ -94,11 +94,11 @@ class Lines {
   }
 
   #open(item: Item, position: number, warnings: Set<string>): [Handler, Exchange] {
-    const { api, req, res, params, query } = this.#whole;
+    const { api, req, res } = this.#whole;
     // The batch itself has counted for the first one.
     const caller = api.access.callerOf(req, position === 0 ? "pulse" : "names", item.Method !== "GET");
     const text = rawOf(item.Body) as Buffer | undefined;
-    const opened = openInner({ api: apiFor(api, caller), caller, req, res, params, query }, this.#routes, {
+    const opened = openInner({ api: apiFor(api, caller), caller, req, res }, this.#routes, {
       method: item.Method,
       url: item.Path,
       body: text && !isNull(text) ? text : undefined,

@@ -1,11 +1,14 @@
 /**
  * Counts the large answers that clients have not read yet. Clients that get the same bytes count once.
  */
-import type { ServerResponse } from "node:http";
+import type { Writable } from "node:stream";
 import { SlctError } from "../../protocol/errors.js";
 
 /** The kernel takes a smaller answer at once. */
 export const largeBytesMin = 64 * 1024;
+
+/** A response, or an upgraded connection. */
+type Outlet = Writable & { setTimeout(ms: number, onTimeout?: () => void): unknown };
 
 export class Unsent {
   readonly #bytesMax: number;
@@ -27,7 +30,7 @@ export class Unsent {
   }
 
   /** Counts a body until `res` is closed or has the event `until`. */
-  add(res: ServerResponse, body: Buffer, until: "finish" | "drain"): void {
+  add(res: Outlet, body: Buffer, until: "finish" | "drain"): void {
     if (body.length < largeBytesMin || res.destroyed) return;
     this.#count(body, 1);
     const close = () => void res.destroy();

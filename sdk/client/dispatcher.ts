@@ -10,8 +10,36 @@ import { exchangeBy, isInLines, type Answer, type Exchange, type Sent } from "./
 const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
 
 interface Dispatcher {
-  dispatch(request: Omit<Sent, "cutoff"> & { readonly origin: string; readonly path: string }, handler: Handler): void;
+  readonly dispatch: (request: Dispatched, handler: Handler | UpgradeHandler) => void;
 }
+
+interface Dispatched extends Omit<Sent, "cutoff"> {
+  readonly origin: string;
+  readonly path: string;
+  readonly upgrade?: string;
+}
+
+interface UpgradeHandler extends Pick<Handler, "onConnect" | "onError"> {
+  onUpgrade(status: number, raw: Parameters<Handler["onHeaders"]>[1], socket: Socket): void;
+}
+
+/** The part of a socket of Node.js that a client needs. */
+export interface Socket {
+  readonly destroyed: boolean;
+  on(event: string, listener: (value: unknown) => void): unknown;
+  write(text: string): unknown;
+  ref(): unknown;
+  unref(): unknown;
+  destroy(): unknown;
+}
+
+export interface Upgrade {
+  readonly socket: Socket;
+  readonly headers: ReadonlyMap<string, string>;
+}
+
+/** The time for the response to an upgrade. */
+const upgradeMsMax = 2000;
 
 interface Handler {
   onConnect(abort: (reason: unknown) => void): void;
@@ -45,6 +73,30 @@ export const globalExchange: Exchange = async (url, sent) => {
   // Nothing was applied, so the request can begin again.
   return redirects.has(received.status) ? byFetch(url, sent) : decoded(received);
 };
+
+/** Undefined if the upgrade is refused, or if the program may want to see each request. */
+export function upgrade(address: string, protocol: string, own: Sent["headers"]): Promise<Upgrade | undefined> {
+  return new Promise<Upgrade | undefined>((resolve) => {
+    const dispatcher = globalDispatcher();
+    if (dispatcher === undefined || isWatched(dispatcher)) return resolve(undefined);
+    const { origin, pathname: path } = new URL(address);
+    const headers = Object.assign({}, usualHeaders, own);
+    const request = { origin, path, method: "GET", headers, upgrade: protocol, headersTimeout: upgradeMsMax };
+    dispatcher.dispatch(request, {
+      onConnect: () => undefined,
+      onError: () => resolve(undefined),
+      onUpgrade: (_status, raw, socket) => resolve({ socket, headers: headersOf(raw) }),
+    });
+  }).catch(() => undefined);
+}
+
+/** Tracers listen to a channel. Mocks, proxies and interceptors replace or wrap the dispatcher. */
+function isWatched(dispatcher: Dispatcher): boolean {
+  const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
+  const isTraced = process?.getBuiltinModule?.("diagnostics_channel").hasSubscribers("undici:request:create") ?? true;
+  const isWrapped = dispatcher.dispatch !== (Object.getPrototypeOf(dispatcher) as Dispatcher).dispatch;
+  return isTraced || isWrapped || dispatcher.constructor.name !== "Agent";
+}
 
 /** Undefined in other runtimes, and if the program has replaced `fetch`, for example to record requests. */
 function globalDispatcher(): Dispatcher | undefined {

@@ -22,6 +22,7 @@ import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
 import { isTooOld, tooOldError } from "./releases.js";
 import type { Address, Target } from "./target.js";
+import { Upgrades } from "./upgrades.js";
 import type * as web from "../values/web.js";
 
 /** When a client tries again, and when it gives up. */
@@ -161,7 +162,12 @@ export class Transport {
     const shared: Exchange = (url, sent) => ownRequest(interceptors, () => single(url, sent));
     const { inOrder } = this.#endpoints;
     const batchers = new Map<string, Batcher>();
-    this.#addBatcher = (endpoint) => batch && batchers.set(endpoint, new Batcher(endpoint, { single, shared }));
+    const singleAt = (endpoint: string): Exchange => {
+      const upgrades = own ? undefined : new Upgrades(endpoint);
+      return (url, sent) => upgrades?.send(url.slice(endpoint.length), sent) ?? single(url, sent);
+    };
+    this.#addBatcher = (endpoint) =>
+      batch && batchers.set(endpoint, new Batcher(endpoint, { single: singleAt(endpoint), shared }));
     for (const endpoint of inOrder) this.#addBatcher(endpoint);
     this.#exchange = (endpoint, path, sent) =>
       batchers.get(endpoint)?.send(path, sent) ?? single(endpoint + path, sent);
