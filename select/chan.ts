@@ -8,7 +8,6 @@
  */
 
 import { invariant } from "../protocol/frozen/invariant.js";
-import type { Feature } from "../protocol/frozen/features.js";
 import { peekState, type DraftTxn, type OpenState } from "./draft.js";
 import { keys } from "./keys.js";
 import { arm, disarm, type TimerTxn } from "./timer.js";
@@ -46,7 +45,6 @@ export interface ChanTxn extends DraftTxn, TimerTxn {
   /** Opened channels in the order in which they were opened. */
   readonly chans: Map<ChanId, ChanDraft>;
   readonly values: { -readonly [K in keyof ValueCounts]: ValueCounts[K] };
-  has(feature: Feature): boolean;
   removed: number;
   closed: number;
 }

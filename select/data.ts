@@ -7,7 +7,7 @@ import type { Draft } from "./draft.js";
 import { keys } from "./keys.js";
 import { depthOf, withMember } from "./json.js";
 import { refuse, type Refusal } from "./outcome.js";
-import type { Raw, StateId } from "./types.js";
+import type { Packed, Raw, StateId } from "./types.js";
 import type { View } from "./view.js";
 
 type Records = Pick<View, "get" | "put" | "del">;
@@ -37,8 +37,8 @@ export function nestData(txn: Records, draft: Draft, data: Raw, name: string): R
 
 export function dataOf(
   records: Pick<View, "get">,
-  state: { readonly id: StateId; readonly data?: Raw | null | undefined },
+  state: { readonly id: StateId; readonly data?: Raw | null | undefined; readonly packed?: Packed },
 ): Raw | undefined {
-  if (state.data === undefined) return records.get(keys.data(state.id)) as Raw | undefined;
+  if (state.data === undefined) return state.packed?.data ?? (records.get(keys.data(state.id)) as Raw | undefined);
   return state.data ?? undefined;
 }

@@ -10,7 +10,7 @@ import type { Select, State, StateId, Status } from "./types.js";
 
 /** Absent properties are there as `undefined`: all drafts have the same shape, which is faster. */
 type Open<T> = { -readonly [K in keyof Required<T>]: T[K] };
-export type OpenState = Omit<Open<State>, "selects"> & { selects: Select[] };
+export type OpenState = Omit<Open<State>, "selects" | "packed"> & { selects: Select[] };
 
 export interface Draft {
   readonly id: StateId;
@@ -177,6 +177,7 @@ function blank(id: StateId, nowMs: number): OpenState {
     journal: undefined,
     history: undefined,
     listed: undefined,
+    startId: undefined,
   };
 }
 
@@ -224,5 +225,6 @@ function recordOf(now: OpenState): State {
   if (now.hasLeftQueues) state.hasLeftQueues = true;
   if (now.restsEndedSeq !== undefined) state.restsEndedSeq = now.restsEndedSeq;
   if (now.listed) state.listed = now.listed;
+  if (now.startId !== undefined) state.startId = now.startId;
   return state;
 }

@@ -11,11 +11,11 @@ import { owes } from "./debt.js";
 import { openState, touch, wake } from "./draft.js";
 import { expireLease } from "./holder.js";
 import { removeEntries } from "./journal.js";
-import { dueOf } from "./keys.js";
+import { dueOf, isDeadlineKey } from "./keys.js";
 import { spendLate } from "./limits/place.js";
 import { checkOwners } from "./owner.js";
 import { caseDue } from "./select.js";
-import { removeState } from "./state.js";
+import { removeState, removeUnread } from "./state.js";
 import { unreachable } from "../protocol/frozen/invariant.js";
 import { arm, wholeMs } from "./timer.js";
 import type { Deadline } from "./timer.js";
@@ -23,13 +23,10 @@ import type { Settings, StateId } from "./types.js";
 import type { Txn } from "./txn.js";
 import { done, type Handled } from "./outcome.js";
 
-/** Keys of deadlines begin with it. */
-const deadlinePrefix = "t\0";
-
 /** In the given order. The leader sorts the keys, so the earliest deadline comes first. */
 export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {
   for (const key of keys) {
-    if (!key.startsWith(deadlinePrefix)) continue;
+    if (!isDeadlineKey(key)) continue;
     if (dueOf(key) <= txn.nowMs) txn.parts.push(() => expireOne(txn, key));
     else if (txn.has("shorterRetention")) txn.parts.push(() => hasten(txn, key));
   }
@@ -54,7 +51,7 @@ function hasten(txn: Txn, key: string): void {
   const draft = deadline.kind === "retain" ? openState(txn, deadline.state) : undefined;
   if (draft === undefined) return;
   const dueMs = Math.max(draft.now.updatedAtMs + txn.settings.retentionMs, txn.nowMs);
-  draft.now.retainKey = arm(txn, wholeMs(dueMs), deadline);
+  draft.now.retainKey = arm(txn, wholeMs(dueMs), { kind: "retain", state: draft.id });
   draft.quiet = true;
 }
 
@@ -75,7 +72,7 @@ function expire(txn: Txn, deadline: Deadline): void {
     case "delay":
       return endDelay(txn, deadline.state);
     case "retain":
-      return endRetention(txn, deadline.state);
+      return endRetention(txn, deadline);
     case "request":
       return txn.del(deadline.key);
     case "owned":
@@ -107,7 +104,8 @@ function endDelay(txn: Txn, id: StateId): void {
   wake(txn, draft);
 }
 
-function endRetention(txn: Txn, id: StateId): void {
+function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
+  if (removal !== undefined && removeUnread(txn, id, removal)) return;
   const draft = openState(txn, id);
   if (!draft || draft.now.lock) return;
   if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;

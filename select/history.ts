@@ -71,12 +71,14 @@ export function historyKeys({ id, history }: State | Draft["now"]): string[] {
 }
 
 /** The newest first. */
-export function changesOf(records: Pick<View, "get">, { id, history }: State): Change[] {
+export function changesOf(records: Pick<View, "get">, { id, history, packed }: State): Change[] {
   if (history === undefined) return [];
   const pages = Math.floor(history.count / pageChanges);
   let text = "";
-  for (let page = Math.max(0, pages - ringPages); page < pages; page++)
-    text += (records.get(keys.history(id, page % ringPages)) as string | undefined) ?? "";
+  for (let page = Math.max(0, pages - ringPages); page < pages; page++) {
+    const at = page % ringPages;
+    text += packed?.history?.[at] ?? (records.get(keys.history(id, at)) as string | undefined) ?? "";
+  }
   const lines = (text + history.tail).split("\n").slice(-changesMax - 1, -1);
   return lines.reverse().map((line) => JSON.parse(line) as Change);
 }

@@ -31,6 +31,10 @@ export const keys = {
   waiter: (selectSeq: number, caseIndex: number) => `w\0${pad(selectSeq)}\0${caseIndex}`,
   /** {@link Deadline}, sorted by time, then by registration. */
   deadline: (dueMs: number, seq: number) => `t\0${pad(dueMs)}\0${pad(seq)}`,
+  /** The beginning of all keys of `removal`. */
+  removals: "e\0",
+  /** {@link Deadline} that only removes old records. There can be millions, so timers need not pass over them (timer.ts). */
+  removal: (dueMs: number, seq: number) => `e\0${pad(dueMs)}\0${pad(seq)}`,
   /** {@link PendingRecord}, sorted as the states became pending. */
   pending: (seq: number) => `p\0${pad(seq)}`,
   /** The beginning of all keys of `demand`. */
@@ -46,6 +50,18 @@ export const keys = {
   /** {@link Remembered} */
   request: (route: string, target: string, requestId: string) => `r\0${route}\0${target}\0${requestId}`,
 } as const;
+
+export function isDeadlineKey(key: string): boolean {
+  return key.startsWith("t\0") || key.startsWith(keys.removals);
+}
+
+/** Orders deadlines of both ranges of keys by their time, and then by registration. */
+export function compareDue(a: string, b: string): number {
+  const first = a.slice(2);
+  const second = b.slice(2);
+  if (first === second) return 0;
+  return first < second ? -1 : 1;
+}
 
 /** The time at which a deadline is due. */
 export function dueOf(deadlineKey: string): number {

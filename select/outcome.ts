@@ -11,6 +11,8 @@ export interface Remembered {
   readonly answer?: Answer;
   /** The first request still waits, with this demand. */
   readonly waiting?: { readonly demand: number };
+  /** Of the PUT that created a state: the deadline that removes this record. From cluster version 4 on. */
+  readonly deadlineKey?: string;
 }
 
 /** A state as its holder gets it. */

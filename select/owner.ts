@@ -8,6 +8,8 @@
 
 import { clearChan, isOwner, openChan, type ChanDraft } from "./chan.js";
 import { peekState, type Draft } from "./draft.js";
+import { dueOf } from "./keys.js";
+import { packerOfChan } from "./packed.js";
 import { arm, disarm, wholeMs } from "./timer.js";
 import type { Refusal } from "./outcome.js";
 import type { ChanId, Owner, StateId } from "./types.js";
@@ -19,6 +21,8 @@ const ownersMax = 100;
 
 /** They are part of the record of the state. */
 const listedMax = 4;
+/** Reserved channels are listed up to this number. */
+const packedMax = 8;
 
 /** With a short retention time, channels whose owners live are looked at less and less often, up to once a day. */
 const checkMs = { min: 1000, max: 24 * 3_600_000 };
@@ -42,12 +46,21 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   return undefined;
 }
 
-/** Only a new state lists channels, because its record is written anyway. @returns whether it has listed this one */
-function list(txn: Txn, { id, before, now, removed }: Draft, chan: ChanId): boolean {
+/**
+ * A new state lists channels, because its record is written anyway. To list a later channel costs a write of the state.
+ * That pays for the inboxes and other reserved channels of a run, which it packs at its end.
+ * @returns whether it has listed this one
+ */
+function list(txn: Txn, draft: Draft, chan: ChanId): boolean {
+  const { id, before, now, removed } = draft;
   const { listed = [] } = now;
-  if (!txn.has("listedChannels") || before !== undefined || removed) return false;
-  if (!chan.startsWith(id) || listed.length >= listedMax) return false;
-  now.listed = [...listed, chan.slice(id.length)];
+  const canPack = txn.has("packedStates") && chan.startsWith(`${id}/~`) && packerOfChan(chan) === id;
+  if (!txn.has("listedChannels") || removed || (before !== undefined && !canPack)) return false;
+  const rest = chan.slice(id.length);
+  if (canPack && listed.includes(rest)) return true;
+  if (!chan.startsWith(id) || listed.length >= (canPack ? packedMax : listedMax)) return false;
+  now.listed = [...listed, rest];
+  if (before !== undefined) draft.quiet = true;
   return true;
 }
 
@@ -60,8 +73,25 @@ export function leaveListed(txn: Txn, { id, now: { listed = [] } }: Draft): void
 function checkListed(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   if (chan.owners.length === 0 || chan.ownedKey !== undefined) return;
-  chan.ownedKey = armCheck(txn, id, checkMs.min);
+  const goneMs = txn.has("packedStates") ? lastRemovalMs(txn, chan) : undefined;
+  if (goneMs === undefined) chan.ownedKey = armCheck(txn, id, checkMs.min);
+  else chan.ownedKey = arm(txn, wholeMs(goneMs + checkMs.min), { kind: "owned", chan: id, afterMs: checkMs.min });
   chan.changed = true;
+}
+
+/**
+ * When retention removes the last owner of the channel. A parent mostly ends soon after its child, so the result of the child
+ * need not stay for a second retention time.
+ * @returns undefined unless all owners have ended
+ */
+function lastRemovalMs(txn: Txn, { id, owners }: ChanDraft): number | undefined {
+  let lastMs = txn.nowMs;
+  for (const owner of owners.filter((one) => isOwner(txn, id, one))) {
+    const retainKey = peekState(txn, owner.state)?.retainKey;
+    if (retainKey === undefined) return undefined;
+    lastMs = Math.max(lastMs, dueOf(retainKey));
+  }
+  return lastMs;
 }
 
 /** An owner that has ended is forgotten before the new one, so the channel outlives it in any case. */

@@ -63,8 +63,9 @@ export function settleMemory(txn: Txn, key: string, final: ((put: Answer | undef
 }
 
 function keep(txn: Txn, key: string, answer: Answer): void {
-  txn.put(key, { answer });
-  arm(txn, wholeMs(txn.nowMs + txn.settings.requestMemoryMs), { kind: "request", key });
+  const deadlineKey = arm(txn, wholeMs(txn.nowMs + txn.settings.requestMemoryMs), { kind: "request", key });
+  const canBePacked = answer.kind === "put" && answer.created && txn.has("packedStates");
+  txn.put(key, canBePacked ? { answer, deadlineKey } : { answer });
 }
 
 function repeated(answer: Answer): Handled {

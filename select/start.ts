@@ -57,6 +57,7 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
   const refusal = journal && checkJournal(0, journal);
   if (refusal) return refusal;
   const draft = createState(txn, command);
+  if (txn.has("packedStates")) draft.now.startId = command.requestId;
   if (txn.has("failed") && command.failed === true) draft.now.failed = true;
   if (journal) writeJournal(txn, draft, journal);
   const reports = applyExtras(txn, draft, { extras: command, selects: command.selects });

@@ -3,8 +3,9 @@
  * record disarms it.
  */
 
+import type { Feature } from "../protocol/frozen/features.js";
 import { keys } from "./keys.js";
-import type { Case, CaseSpec, ChanId, Owner, SelectId, StateId } from "./types.js";
+import type { Case, CaseSpec, ChanId, Owner, SelectId, State, StateId } from "./types.js";
 import type { Effect } from "./outcome.js";
 
 /** What to do when a deadline is due. The `expire` entry checks again whether it still applies. */
@@ -18,7 +19,7 @@ export type Deadline =
     }
   | { readonly kind: "lease"; readonly state: StateId; readonly token: string }
   | { readonly kind: "delay"; readonly state: StateId }
-  | { readonly kind: "retain"; readonly state: StateId }
+  | { readonly kind: "retain"; readonly state: StateId; readonly removal?: Removal }
   /** Due at once: the channel was closed or got a buffer, and many still have to be woken. From cluster version 2 on. */
   | { readonly kind: "wake"; readonly chan: ChanId }
   | { readonly kind: "request"; readonly key: string }
@@ -37,10 +38,19 @@ export type Deadline =
   /** Due at once: the limit has a new value, and its pools behind `after` do not know that yet. From cluster version 3 on. */
   | { readonly kind: "limit"; readonly limit: StateId; readonly after: string };
 
+/** What the removal of a packed state needs to know, so that it need not read the state. Each packing writes it again. */
+export interface Removal extends Pick<State, "status" | "createdAtMs" | "updatedAtMs" | "labels"> {
+  /** Its channels, which all go with it, and how many of them have a time of closing. */
+  readonly listed: readonly string[];
+  readonly closed: number;
+  readonly journal?: { readonly life: number; readonly length: number };
+}
+
 /** The part of a transaction (txn.ts) that deadlines use. */
 export interface TimerTxn {
   readonly nowMs: number;
   readonly effects: Effect[];
+  has(feature: Feature): boolean;
   nextSeq(count?: number): number;
   put(key: string, value: object): void;
   create(key: string, value: object): void;
@@ -77,12 +87,18 @@ export function settleCase(spec: CaseSpec, nowMs: number): Case {
  * @returns the key, to disarm it
  */
 export function arm(txn: TimerTxn, dueMs: number, deadline: Deadline, seq?: number): string {
-  const key = keys.deadline(dueMs, seq ?? txn.nextSeq());
+  const keyOf = isNumerous(deadline) && txn.has("removalKeys") ? keys.removal : keys.deadline;
+  const key = keyOf(dueMs, seq ?? txn.nextSeq());
   // A reserved number may be used again, so its key need not be new.
   if (seq === undefined) txn.create(key, deadline);
   else txn.put(key, deadline);
   txn.effects.push({ kind: "armed", key });
   return key;
+}
+
+/** Every finished run leaves such deadlines behind. */
+function isNumerous({ kind }: Deadline): boolean {
+  return kind === "retain" || kind === "request" || kind === "owned";
 }
 
 export function disarm(txn: TimerTxn, key: string): void {

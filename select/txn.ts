@@ -12,6 +12,7 @@ import type { Demands } from "./demand.js";
 import type { Draft, DraftTxn } from "./draft.js";
 import { keys } from "./keys.js";
 import { LimitWork } from "./limits/work.js";
+import { Packing } from "./packing.js";
 import type { PendingStates, Treap } from "./pending.js";
 import type { Entry, StateWait } from "./command.js";
 import type { Effect, Refusal } from "./outcome.js";
@@ -84,6 +85,8 @@ export class Txn implements DraftTxn, ChanTxn {
   readonly worker: string | undefined;
   /** The demand that this entry parked. */
   parkedSeq: number | undefined;
+  /** Undefined before cluster version 4. */
+  readonly packing: Packing | undefined;
   readonly #view: View;
   readonly #writes = new Map<string, unknown>();
   readonly #created = new Set<string>();
@@ -108,6 +111,7 @@ export class Txn implements DraftTxn, ChanTxn {
     this.rows = indexes.rows;
     this.requestKey = requestKey;
     this.worker = this.has("workerNames") && "worker" in entry.command ? entry.command.worker : undefined;
+    this.packing = this.has("packedStates") ? new Packing(view, this.#writes, this.nowMs) : undefined;
   }
 
   /** Most entries have nothing to do with limits, so this is made at its first use. */
@@ -136,7 +140,7 @@ export class Txn implements DraftTxn, ChanTxn {
     this.#touched += 1;
     const written = this.#writes.get(key);
     if (written !== undefined || this.#writes.has(key)) return written as T | undefined;
-    return this.#view.get(key) as T | undefined;
+    return (this.packing ?? this.#view).get(key) as T | undefined;
   }
 
   put(key: string, value: object | string): void {
@@ -174,6 +178,7 @@ export class Txn implements DraftTxn, ChanTxn {
 
   /** Writes everything to the view, the meta record last. */
   commit(): void {
+    for (const effect of this.packing?.finish(this.states) ?? []) this.effects.push(effect);
     writeChanges(this.#view, { writes: this.#writes, created: this.#created });
     this.#view.put(keys.meta, this.#meta());
   }

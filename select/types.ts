@@ -232,6 +232,10 @@ export interface State {
   readonly life?: number;
   /** Some of the channels that it owns (owner.ts): what follows its ID in their names. From cluster version 3 on. */
   readonly listed?: readonly string[];
+  /** The Request-Id of the PUT that created it. From cluster version 4 on. */
+  readonly startId?: string;
+  /** Only in the record of a state that has ended, and never in a draft (packed.ts). From cluster version 4 on. */
+  readonly packed?: Packed;
   /** Channels of earlier states with its ID that belong to this one. From cluster version 3 on. */
   readonly inherits?: Inheritance;
   /** The entry that ends or deletes the state closes these channels (end.ts). From cluster version 3 on. */
@@ -254,6 +258,21 @@ export interface State {
   /** The number of its changes, and the newest of them (history.ts). From cluster version 2 on. */
   readonly history?: { readonly count: number; readonly tail: string };
 }
+
+/** The records that a state holds after its end. */
+export interface Packed {
+  /** By what follows the ID of the state in their names. */
+  readonly chans: Readonly<Record<string, PackedChan>>;
+  /** Data that had a record of its own. */
+  readonly data?: Raw;
+  /** The full pages of its history. */
+  readonly history?: readonly string[];
+  /** The remembered response to its start. It counts until the deadline, which has no record meanwhile. */
+  readonly start?: { readonly answer: PutAnswer; readonly deadlineKey: string };
+}
+
+/** Where a channel differs from an empty one without a buffer, which its state alone owns. */
+export type PackedChan = Partial<Omit<Chan, "id" | "count" | "sendq" | "recvq">>;
 
 /** A channel to close, and the value for its receivers. */
 export interface Closing {

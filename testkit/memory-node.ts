@@ -12,7 +12,7 @@ import type { Time } from "../cluster/environment.js";
 import type { Committed, Freshness, MemberStatus, Node, Reading } from "../cluster/node.js";
 import { Waits } from "../cluster/requests/waits.js";
 import type { Command } from "../select/command.js";
-import { dueOf, keys } from "../select/keys.js";
+import { compareDue, dueOf, keys } from "../select/keys.js";
 import { Machine } from "../select/machine.js";
 import type { AnswerOf } from "../select/outcome.js";
 import type { Meta, Settings } from "../select/types.js";
@@ -57,7 +57,7 @@ export class MemoryNode implements Node {
   readonly #polls: Waits;
   /** Waits of sends, receives and selects without a state. */
   readonly #plain: Waits;
-  readonly #due = new Sorted<string>((a, b) => a < b);
+  readonly #due = new Sorted<string>((a, b) => compareDue(a, b) < 0);
   readonly #store = readable(this.view);
   readonly #inspector: queries.Inspector;
   #cancelTimer: () => void = () => undefined;

@@ -2,15 +2,17 @@
  * The next deadlines of one kind, in the order of time.
  *
  * Only those of the next minute are in memory, and a limited number of them. The others are read from the store when their turn comes
- * near. Keys of all kinds are in one range of the store, so a scan passes over many records to find a few.
+ * near. A range of keys has deadlines of several kinds, so a scan may pass over many records to find a few.
  */
 import TinyQueue from "tinyqueue";
-import { dueOf, keys } from "../../select/keys.js";
+import { dueOf } from "../../select/keys.js";
 import type { Deadline } from "../../select/timer.js";
 import type { Store } from "../storage.js";
 
 export interface DeadlinesOptions {
   readonly store: Pick<Store, "range" | "get">;
+  /** The key of a deadline in the range that it reads. */
+  readonly keyOf: (dueMs: number, seq: number) => string;
   readonly isWanted: (deadline: Deadline) => boolean;
   /** The clock of the stamps, ms. It never goes back. */
   readonly clock: () => number;
@@ -55,7 +57,7 @@ export class Deadlines {
   /** Begins with the earliest one. Resolves when those of the next minute are in memory, or as many as there may be. */
   start(): Promise<void> {
     this.stop();
-    this.#horizon = keys.deadline(0, 0);
+    this.#horizon = this.#options.keyOf(0, 0);
     return this.#read();
   }
 
@@ -69,7 +71,7 @@ export class Deadlines {
 
   /** Whether a new deadline has to be added. Later ones will be read from the store. */
   covers(key: string): boolean {
-    return key < this.#horizon;
+    return key < this.#horizon && key.startsWith(this.#horizon.slice(0, 1));
   }
 
   add(key: string): void {
@@ -106,12 +108,12 @@ export class Deadlines {
   }
 
   async #read(): Promise<void> {
-    const { store, isWanted, clock, onRead, onError } = this.#options;
+    const { store, keyOf, isWanted, clock, onRead, onError } = this.#options;
     const reign = this.#reign;
     let gte = this.#horizon;
     this.#scannedTo = gte;
     // Set before the scan: new deadlines go to memory from now on. One that is found twice does no harm.
-    const lt = keys.deadline(clock() + aheadMs, 0);
+    const lt = keyOf(clock() + aheadMs, 0);
     this.#horizon = lt;
     try {
       while (gte < this.#horizon) {

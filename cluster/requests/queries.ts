@@ -5,9 +5,11 @@ import { bufferedIn, chanSeen, waitersIn } from "../../select/chan.js";
 import { dataOf } from "../../select/data.js";
 import { entriesOf } from "../../select/journal.js";
 import { keys } from "../../select/keys.js";
+import { chanIn, withoutParts } from "../../select/packed.js";
 import type { Chan, State } from "../../select/types.js";
 import type { ChanRecord, JournalRange, JournalRecord, Reading, StatePage, StateQuery, StateRecord } from "../node.js";
 import { unpacked } from "./journal-packing.js";
+import { withPackedChans } from "./packed-chans.js";
 import { Page, scan } from "./scan.js";
 import { comparePositions, countStates, matches, positionOf, search, type Readable } from "./search.js";
 import { sides, statesOn, waitsOn } from "./waiting.js";
@@ -29,7 +31,7 @@ export function readJournal(store: Readable, id: string, page: JournalRange): Jo
 
 export function readChan(store: Readable, id: string, page?: JournalRange): ChanRecord | undefined {
   const get = (key: string) => store.get(key);
-  const chan = get(keys.chan(id)) as Chan | undefined;
+  const chan = chanIn(store, id);
   const seen = chan && chanSeen(chan, get);
   if (seen === undefined || !isUsed(seen)) return undefined;
   return { ...withOldest(store, seen), ...(page && { buffered: bufferedIn(seen, page, get) }) };
@@ -43,7 +45,7 @@ export function readingOf<T>(index: number, record: T | undefined): Reading<T> {
 export async function listStates(store: Readable, query: StateQuery, nowMs = 0): Promise<StatePage> {
   const page = new Page<StateRecord>(query.limit);
   const cursor = await visitStates(store, query, (state) => {
-    page.add(query.omitsData ? { state } : withData(store, state));
+    page.add(query.omitsData ? { state: withoutParts(state) } : withData(store, state));
     return page.isFull;
   });
   const tally = query.counts && (await countStates(store, query, nowMs));
@@ -94,20 +96,21 @@ export async function listChans(
   query: { prefix: string; closedBeforeMs?: number; cursor?: string; limit: number },
 ): Promise<{ chans: ChanRecord[]; cursor?: string }> {
   const { closedBeforeMs: endMs, limit } = query;
-  const isWanted = ({ closed }: Chan) => endMs === undefined || (closed?.atMs ?? Infinity) < endMs;
+  const isWanted = (chan: Chan) => isUsed(chan) && (endMs === undefined || (chan.closed?.atMs ?? Infinity) < endMs);
   const page = new Page<ChanRecord>(limit);
-  const cursor = await scan(store, keys.chan(""), query, (value) => {
+  const cursor = await scan(withPackedChans(store), keys.chan(""), query, (value) => {
     const { id } = value as Chan;
-    const chan = isWanted(value as Chan) ? (store.get(keys.chan(id)) as Chan | undefined) : undefined;
-    if (chan !== undefined && isWanted(chan) && isUsed(chan)) page.add(withOldest(store, chan));
+    const chan = isWanted(value as Chan) ? chanIn(store, id) : undefined;
+    if (chan !== undefined && isWanted(chan)) page.add(withOldest(store, chan));
     return { id, full: page.isFull };
   });
   const chans = page.records;
   return cursor === undefined ? { chans } : { chans, cursor };
 }
 
-function withData(store: Readable, state: State): StateRecord {
-  const data = dataOf(store, state);
+function withData(store: Readable, record: State): StateRecord {
+  const data = dataOf(store, record);
+  const state = withoutParts(record);
   return data === undefined ? { state } : { state, data };
 }
 

@@ -14,6 +14,7 @@ import { versionOf } from "../../select/version.js";
 import { systemTime, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
+import type { DeadlinesOptions } from "./deadlines.js";
 import { expireMax, Expiry } from "./expiry.js";
 
 export interface TimersOptions {
@@ -55,6 +56,8 @@ export class Timers {
   readonly #options: TimersOptions & { readonly time: Time };
   readonly #urgent: Expiry;
   readonly #removals: Expiry;
+  /** Removals that have keys among the timers: the rare kinds, and all that were armed before cluster version 4. */
+  readonly #removalsAmongTimers: Expiry;
   /** Counts starts and stops. */
   #reign = 0;
 
@@ -64,26 +67,31 @@ export class Timers {
     this.#urgent = new Expiry({
       ...options,
       time,
+      keyOf: keys.deadline,
       isWanted: ({ kind }) => isUrgent[kind],
       flyingMax: () => flyingMax,
       onPropose: (key) => observeLateness((clock() - dueOf(key)) / 1000),
     });
-    this.#removals = new Expiry({
+    const removals = {
       ...options,
       time,
-      isWanted: ({ kind }) => !isUrgent[kind],
+      isWanted: ({ kind }: Deadline) => !isUrgent[kind],
       // What the others leave, and always one entry: under constant load records must not pile up.
       flyingMax: () => Math.max(flyingMax - this.#urgent.flying, expireMax),
-    });
+    };
+    this.#removals = new Expiry({ ...removals, keyOf: keys.removal });
+    this.#removalsAmongTimers = new Expiry({ ...removals, keyOf: keys.deadline });
   }
 
   /** This node leads, and has applied all entries of earlier terms. */
   start(): void {
     this.stop();
     const reign = this.#reign;
-    // One after the other: the first scan may have to pass over all overdue removals.
+    // The timers come first, and have the disk for themselves.
     void this.#urgent.start().then(() => {
-      if (reign === this.#reign) void this.#removals.start();
+      if (reign !== this.#reign) return;
+      void this.#removals.start();
+      void this.#removalsAmongTimers.start();
     });
   }
 
@@ -91,6 +99,7 @@ export class Timers {
     this.#reign++;
     this.#urgent.stop();
     this.#removals.stop();
+    this.#removalsAmongTimers.stop();
   }
 
   /**
@@ -98,15 +107,19 @@ export class Timers {
    * applying moves them. All others are due before the range that it reads.
    */
   async hasten(): Promise<void> {
+    await Promise.all([this.#hasten(keys.removal), this.#hasten(keys.deadline)]);
+  }
+
+  async #hasten(keyOf: DeadlinesOptions["keyOf"]): Promise<void> {
     const { store, submit, clock, time, onError } = this.#options;
     const reign = this.#reign;
     const meta = store.get(keys.meta) as Meta | undefined;
     if (meta === undefined || !has(versionOf(meta), "shorterRetention")) return;
     const isLate = (key: string, deadline: unknown) =>
       dueOf(key) > latestMs(deadline as Deadline, clock(), meta.settings);
-    const lt = keys.deadline(Number.MAX_SAFE_INTEGER, 0);
+    const lt = keyOf(Number.MAX_SAFE_INTEGER, 0);
     try {
-      for (let gte = keys.deadline(clock() + meta.settings.retentionMs, 0); ;) {
+      for (let gte = keyOf(clock() + meta.settings.retentionMs, 0); ;) {
         const page = await store.range({ gte, lt, limit: expireMax });
         if (reign !== this.#reign) return;
         const late = page.filter((one) => isLate(...one)).map(([key]) => key);
@@ -127,9 +140,10 @@ export class Timers {
 
   /** The store has the record of this deadline, unless it was disarmed by the same entry. */
   onArmed(key: string): void {
-    if (!this.#urgent.deadlines.covers(key) && !this.#removals.deadlines.covers(key)) return;
+    if (this.#removals.deadlines.covers(key)) return this.#removals.onArmed(key);
+    if (!this.#urgent.deadlines.covers(key) && !this.#removalsAmongTimers.deadlines.covers(key)) return;
     const deadline = this.#options.store.get(key) as Deadline | undefined;
     if (deadline === undefined) return;
-    (isUrgent[deadline.kind] ? this.#urgent : this.#removals).onArmed(key);
+    (isUrgent[deadline.kind] ? this.#urgent : this.#removalsAmongTimers).onArmed(key);
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Stores a snapshot while it arrives, in a LevelDB of its own: `DIR/incoming`.
+ * Stores a snapshot while it arrives, in a store of its own: `DIR/incoming`. Each record goes where a flush would put it,
+ * in LevelDB or in a value file.
  *
  * Records arrive in key order, so the last stored key says how far the transfer got, also after a crash. A complete
  * snapshot is closed, opened again and checked as a whole, because only the data on disk count.
@@ -11,17 +12,21 @@ import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive
 import { makeDirectory } from "../disk/directory.js";
 import { damaged } from "../disk/storage-error.js";
 import { checkLevelFiles } from "../store/level-check.js";
-import { openLevel, type Db } from "../store/level.js";
+import { openLevel, type Batch, type Db } from "../store/level.js";
 import { LevelRecords } from "../store/level-records.js";
 import {
   appliedKey,
+  belongsInValueFile,
   checkRecord,
   decodeRecord,
   encodeApplied,
+  encodePointer,
   encodeRecord,
   StateHash,
   type StoredPair,
 } from "../store/record.js";
+import { isIntact } from "../store/value-check.js";
+import { ValueFiles, type Account } from "../store/value-files.js";
 
 export interface Incoming {
   /**
@@ -47,15 +52,26 @@ export interface Incoming {
 }
 
 export const incomingName = "incoming";
-/** Holds the id of an incomplete transfer. It sorts before all keys of the engine. */
+/** Holds the id of an incomplete transfer, and the accounts of its value files. It sorts before all keys of the engine. */
 const transferKey = "\0incoming";
 /** The final check reads pages of so many records or bytes: other work waits for one or two milliseconds. */
 const checkMax = 1000;
 const checkBytes = 1024 * 1024;
+/** Records are written when so many bytes have arrived, because each write syncs a value file first. */
+const batchBytes = 4 * 1024 * 1024;
+
+interface Transfer {
+  readonly id: string;
+  readonly db: Db;
+  readonly values: ValueFiles;
+  /** The records that LevelDB does not have yet, and their size. */
+  batch: Batch | undefined;
+  bytes: number;
+}
 
 export class LevelIncoming implements Incoming {
   readonly #dir: string;
-  #db: Db | undefined;
+  #transfer: Transfer | undefined;
 
   constructor(dataDir: string) {
     this.#dir = join(dataDir, incomingName);
@@ -67,15 +83,23 @@ export class LevelIncoming implements Incoming {
     if (found !== undefined) return found;
     await this.discard();
     await makeDirectory(this.#dir);
-    this.#db = await openLevel(this.#dir);
-    await this.#db.put(transferKey, encodeRecord(transferKey, id).bytes, { sync: true });
+    const values = await ValueFiles.open(this.#dir, []);
+    this.#transfer = { id, db: await openLevel(this.#dir), values, batch: undefined, bytes: 0 };
+    await write(this.#transfer, { sync: true });
     return "";
   }
 
   async add(records: readonly StoredPair[]): Promise<void> {
-    const batch = this.#opened().batch();
-    for (const [key, stored] of records) batch.put(key, stored);
-    await batch.write();
+    const transfer = this.#opened();
+    const batch = (transfer.batch ??= transfer.db.batch());
+    for (const [key, stored] of records) {
+      const place = belongsInValueFile(key, stored) ? transfer.values.append(key, stored) : undefined;
+      batch.put(key, place === undefined ? stored : encodePointer(key, { place, sum: stored.readUInt32LE() }));
+      transfer.bytes += key.length + stored.length;
+    }
+    if (transfer.bytes < batchBytes) return;
+    // After a failed write, the value file lacks records that it has counted. So the transfer continues from the disk.
+    await write(transfer).catch((error: unknown) => this.#release().then(() => Promise.reject(error as Error)));
   }
 
   async complete(
@@ -84,12 +108,18 @@ export class LevelIncoming implements Incoming {
     signal: AbortSignal = new AbortController().signal,
   ): Promise<void> {
     const hash = StateHash.parse(trailer.hash, trailer.records);
-    const mark = encodeApplied({ index, term, hash, values: [], closed: true, version });
-    await this.#opened().batch().put(appliedKey, mark).del(transferKey).write({ sync: true });
-    await this.close();
+    const transfer = this.#opened();
+    await write(transfer);
+    const mark = encodeApplied({ index, term, hash, values: transfer.values.accounts, closed: true, version });
+    await transfer.db.batch().put(appliedKey, mark).del(transferKey).write({ sync: true });
+    await this.#release();
     const { records, applied } = await LevelRecords.open(this.#dir);
     try {
       if (applied.index !== index) throw new ArchiveError(`a store of index ${applied.index} instead of ${index}`);
+      for (const account of applied.values) {
+        if (!(await isIntact(records.values, account, { share: 1, signal })))
+          throw damaged("store", `file ${account.file} of values is not what was stored`, { file: this.#dir });
+      }
       const found = await hashOf(records, signal);
       if (found.records !== hash.records || found.digits !== hash.digits)
         throw damaged("store", `it holds ${found.records} records with hash ${found.digits}`, { file: this.#dir });
@@ -99,14 +129,21 @@ export class LevelIncoming implements Incoming {
   }
 
   async close(): Promise<void> {
-    const db = this.#db;
-    this.#db = undefined;
-    await db?.close();
+    // If the last records cannot be written, they arrive again.
+    if (this.#transfer?.batch !== undefined) await write(this.#transfer).catch(() => undefined);
+    await this.#release();
   }
 
   async discard(): Promise<void> {
-    await this.close();
+    await this.#release();
     await rm(this.#dir, { recursive: true, force: true });
+  }
+
+  async #release(): Promise<void> {
+    const transfer = this.#transfer;
+    this.#transfer = undefined;
+    transfer?.values.close();
+    await transfer?.db.close();
   }
 
   /**
@@ -117,18 +154,34 @@ export class LevelIncoming implements Incoming {
     if (!existsSync(this.#dir)) return undefined;
     await checkLevelFiles(this.#dir);
     const db = await openLevel(this.#dir);
-    this.#db = db;
-    const stored = await db.get(transferKey);
-    if (stored === undefined || checkRecord(transferKey, stored) === undefined) return undefined;
-    if (decodeRecord(stored) !== id) return undefined;
-    const [last] = await db.keys({ gt: transferKey, reverse: true, limit: 1 }).all();
-    return last ?? "";
+    try {
+      const stored = await db.get(transferKey);
+      if (stored === undefined || checkRecord(transferKey, stored) === undefined) return undefined;
+      const found = decodeRecord(stored) as { readonly id?: string; readonly accounts: readonly Account[] };
+      if (found.id !== id) return undefined;
+      const [last] = await db.keys({ gt: transferKey, reverse: true, limit: 1 }).all();
+      // This cuts off what was appended after the last batch.
+      const values = await ValueFiles.open(this.#dir, found.accounts);
+      this.#transfer = { id, db, values, batch: undefined, bytes: 0 };
+      return last ?? "";
+    } finally {
+      if (this.#transfer === undefined) await db.close();
+    }
   }
 
-  #opened(): Db {
-    if (this.#db === undefined) throw new Error("no snapshot is arriving");
-    return this.#db;
+  #opened(): Transfer {
+    if (this.#transfer === undefined) throw new Error("no snapshot is arriving");
+    return this.#transfer;
   }
+}
+
+/** The value files are synced first, so no pointer on the disk leads to a record that a crash has taken. */
+async function write(transfer: Transfer, options: { readonly sync?: boolean } = {}): Promise<void> {
+  const { id, db, values, batch = db.batch() } = transfer;
+  transfer.batch = undefined;
+  transfer.bytes = 0;
+  await values.sync();
+  await batch.put(transferKey, encodeRecord(transferKey, { id, accounts: values.accounts }).bytes).write(options);
 }
 
 /** Nothing changes while it reads. @throws StorageError when a record is not what was stored */

@@ -14,6 +14,7 @@ import type { LevelRecords } from "./level-records.js";
 import { absent, nothingStored, type Overlay, type Slot, type Stored } from "./overlay.js";
 import {
   appliedKey,
+  belongsInValueFile,
   encodeApplied,
   encodeBytesHead,
   encodePointer,
@@ -73,7 +74,7 @@ export async function flushOverlay(
       const { bytes, sum } = isBytes ? encodeBytesHead(key, value, keySum) : encodeRecord(key, value, keySum);
       slot.sum = sum;
       if (isBytes) slot.place = values.append(key, bytes, value);
-      else slot.place = bytes.length < largeBytes ? undefined : values.append(key, bytes);
+      else slot.place = belongsInValueFile(key, bytes) ? values.append(key, bytes) : undefined;
       mark.hash.add(key, sum, keySum);
       batch.put(key, slot.place === undefined ? bytes : encodePointer(key, { place: slot.place, sum }));
     } else if (before.sum !== absent) {

@@ -2,6 +2,9 @@
  * The check of all records: reads every record, and compares the hash of all with the one that the store keeps. It
  * finds records that LevelDB lost or changed without an error.
  *
+ * It first reads the value files as a whole. Damage in a dead record does no harm, so if a file has any, the check follows
+ * the pointers into that file.
+ *
  * It runs page by page while the store is in use. When a record that it has already read changes, it updates its hash,
  * so in the end it has the hash of all records as they are then.
  */
@@ -12,12 +15,18 @@ import { absent } from "./overlay.js";
 import { pageMax, restFor, type ScanOptions } from "./range.js";
 import { ReadWriteLock } from "./read-write-lock.js";
 import { appliedKey, StateHash, type StoredPair } from "./record.js";
+import { isIntact } from "./value-check.js";
+
+/** To read a page from LevelDB takes about as long again as to check it. */
+const pageWorkFactor = 2;
 
 interface Progress {
   /** Hash of the records up to `upTo`, as they are now. */
   readonly hash: StateHash;
   upTo: string;
   isOver: boolean;
+  /** The value files that have damage somewhere. */
+  readonly suspects: ReadonlySet<number>;
 }
 
 export class FullCheck {
@@ -35,7 +44,12 @@ export class FullCheck {
    * @throws StorageError `corrupt`
    */
   async run({ share, signal }: ScanOptions): Promise<void> {
-    const progress: Progress = { hash: new StateHash(), upTo: "", isOver: false };
+    const { values } = this.#records;
+    const suspects = new Set<number>();
+    for (const account of values.accounts) {
+      if (!(await isIntact(values, account, { share, signal }))) suspects.add(account.file);
+    }
+    const progress: Progress = { hash: new StateHash(), upTo: "", isOver: false, suspects };
     this.#progress = progress;
     try {
       while (!progress.isOver && !signal.aborted) {
@@ -63,30 +77,32 @@ export class FullCheck {
     if (sums.after !== absent) progress.hash.add(key, sums.after, sums.key);
   }
 
-  /** @returns how long it took in milliseconds, without the wait for the lock */
+  /**
+   * @returns the milliseconds of its work. Waits do not count: on a busy node each one lasts a whole turn of the event loop,
+   * and a pause in proportion to that would keep the check from ever ending
+   */
   async #checkPage(progress: Progress): Promise<number> {
     let unpin = (): void => undefined;
-    let startedMs = NaN;
+    let busyMs = 0;
     const pointers: StoredPair[] = [];
     try {
       await this.#lock.shared(async () => {
         unpin = this.#records.values.pin();
-        const page = await this.#records.iterate({ gt: progress.upTo }, (iterator) => {
-          startedMs = performance.now();
-          return iterator.nextv(pageMax);
-        });
+        const page = await this.#records.iterate({ gt: progress.upTo }, (iterator) => iterator.nextv(pageMax));
+        const startedMs = performance.now();
         for (const [key, held] of page) {
           const { sum, place } = this.#records.checkHeld(key, held);
           if (key !== appliedKey) progress.hash.add(key, sum);
-          if (place !== undefined) pointers.push([key, held]);
+          if (place !== undefined && progress.suspects.has(place.file)) pointers.push([key, held]);
         }
+        busyMs = pageWorkFactor * (performance.now() - startedMs);
         progress.upTo = page.at(-1)?.[0] ?? progress.upTo;
         progress.isOver = page.length === 0;
         if (progress.isOver) await this.#compare(progress.hash);
       });
       // Reading the records that the pointers lead to checks them.
       for await (const page of this.#records.resolve(pointers)) if (page.length === 0) break;
-      return performance.now() - startedMs;
+      return busyMs;
     } finally {
       unpin();
     }

@@ -9,6 +9,7 @@ import { decode, encode } from "../codec.js";
 import { newestVersion } from "../../protocol/frozen/features.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
+import { keys } from "../../select/keys.js";
 import type { Account } from "./value-files.js";
 import type { Place } from "./value-reader.js";
 
@@ -26,6 +27,18 @@ export const largeBytes = 1024;
  */
 const pointerMark = 0xc1;
 const pointerBytes = 21;
+
+/** The name of the member that only a packed state has (select/packed.ts), in msgpack. */
+const packedName = Buffer.from(encode("packed"));
+const stateRoot = keys.state("");
+
+/**
+ * Whether the record goes to a value file. A packed state does at any size: nothing changes it until retention removes it, so
+ * LevelDB would only copy it from merge to merge. It does no harm if the data of another state has the same bytes.
+ */
+export function belongsInValueFile(key: string, stored: Buffer): boolean {
+  return stored.length >= largeBytes || (key.startsWith(stateRoot) && stored.includes(packedName));
+}
 
 /** Where a large record is. */
 export interface Pointer {

@@ -22,6 +22,7 @@ import {
   type StateChange,
   type Summary,
 } from "../../select/rows.js";
+import type { Deadline } from "../../select/timer.js";
 import { statuses, type Chan, type State } from "../../select/types.js";
 import { StorageError } from "../disk/storage-error.js";
 import type { Rows, Search, Store } from "../storage.js";
@@ -124,12 +125,27 @@ export class SearchIndex implements Search {
   note(key: string, value: unknown): void {
     if (key.startsWith(chanRoot) && isFullChan(value) !== isFullChan(this.#source.store.get(key)))
       this.#filled.set(key, isFullChan(value));
+    if (value === undefined && key.startsWith(keys.removals)) this.#noteRemoval(key);
     if (!isState(key)) return;
     const after = stateIn(value);
     const known = this.#changed.get(key);
     if (known) known.after = after;
-    else if (this.#changed.set(key, { before: this.#current(key), after }).size === changedMax)
-      queueMicrotask(() => void this.catchUp().catch(() => undefined));
+    else this.#add(key, { before: this.#current(key), after });
+  }
+
+  /** The deadline of a packed state is deleted before that state, and says what its rows have. So nobody reads the state. */
+  #noteRemoval(deadlineKey: string): void {
+    const deadline = this.#source.store.get(deadlineKey) as Deadline | undefined;
+    if (deadline?.kind !== "retain" || deadline.removal === undefined) return;
+    const key = keys.state(deadline.state);
+    if (this.#changed.has(key)) return;
+    const summary = summaryOf(Object.assign({ id: deadline.state }, deadline.removal));
+    this.#add(key, { before: summary, after: summary });
+  }
+
+  #add(key: string, change: StateChange): void {
+    this.#changed.set(key, change);
+    if (this.#changed.size === changedMax) queueMicrotask(() => void this.catchUp().catch(() => undefined));
   }
 
   /** Writes the changes of all entries that are applied. Durable when it resolves. */

@@ -13,23 +13,13 @@ import type { LevelRecords } from "./level-records.js";
 import type { Overlay } from "./overlay.js";
 import { checkRecord, encodePointer } from "./record.js";
 import type { Account } from "./value-files.js";
-import { frameEnd, readFrame, type Place } from "./value-reader.js";
+import type { FoundRecord } from "./value-reader.js";
 
 /** Each flush scans twice as many bytes as became dead with it, within these bounds. So the collector keeps up. */
 const scannedMin = 2 * 1024 * 1024;
 const scannedMax = 128 * 1024 * 1024;
-/** Bytes per read; more for a frame that is larger. */
-const chunkBytes = 1024 * 1024;
 /** After this time, other work gets a turn. */
 const sliceMs = 4;
-
-interface FoundRecord {
-  readonly key: string;
-  readonly record: Buffer;
-  readonly place: Place;
-  /** Where the next frame starts in the file. */
-  readonly end: number;
-}
 
 export class Collector {
   readonly #records: LevelRecords;
@@ -72,8 +62,9 @@ export class Collector {
     const start = this.#position;
     let sliceEndMs = performance.now() + sliceMs;
     while (this.#position < account.bytes && this.#position - start < bytesMax) {
-      const chunk = await this.#read(account);
-      for (const frame of framesOf(chunk, account.file, this.#position)) {
+      const frames = await values.reader.readFrames(account, this.#position);
+      if (frames === undefined) throw this.#damaged(account.file);
+      for (const frame of frames) {
         this.#position = frame.end;
         if (!overlay.slots.has(frame.key) && this.#isAlive(frame)) this.#move(frame, batch);
         if (performance.now() < sliceEndMs) continue;
@@ -101,29 +92,5 @@ export class Collector {
 
   #damaged(file: number): Error {
     return damaged("store", `file ${file} of values is not what was stored`, { file: this.#records.dir });
-  }
-
-  /** Reads on at the current position: at least one complete frame, and perhaps the start of another at the end. */
-  async #read({ file, bytes: fileEnd }: Account): Promise<Buffer> {
-    const { reader } = this.#records.values;
-    const offset = this.#position;
-    for (let length = Math.min(chunkBytes, fileEnd - offset); ;) {
-      const chunk = await reader.read({ file, offset, length });
-      const end = frameEnd(chunk, 0);
-      if (end <= length) return chunk;
-      if (offset + end > fileEnd) throw this.#damaged(file);
-      length = end;
-    }
-  }
-}
-
-/** The complete frames of a chunk. @param offset of the chunk in the file */
-function* framesOf(chunk: Buffer, file: number, offset: number): Generator<FoundRecord> {
-  for (let at = 0; at < chunk.length;) {
-    const end = frameEnd(chunk, at);
-    if (end > chunk.length) return;
-    const { key, record, from } = readFrame(chunk, at);
-    yield { key, record, place: { file, offset: offset + from, length: record.length }, end: offset + end };
-    at = end;
   }
 }

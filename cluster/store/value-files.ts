@@ -2,7 +2,7 @@
  * The value files: append-only files for large records. LevelDB holds pointers into them.
  *
  * LevelDB writes a value again in every merge, which for 10 KB costs more than everything else in a write. Here a
- * record is written once, and again only if it is still needed when half of its file is not (value-collector.ts). A
+ * record is written once, and again only if it is still needed when much space is not (value-collector.ts). A
  * file is synced before the batch that points into it. After a crash, the next run cuts off what no batch points to,
  * and continues with the last file.
  * Source: "WiscKey" (FAST '16).
@@ -45,8 +45,13 @@ interface Pin {
 
 /** Size of a value file, if `LevelStoreOptions` does not say otherwise. */
 const fileBytesDefault = 64 * 1024 * 1024;
-/** A file is collected when this part of it is dead. */
+/** Records are moved out of a file when this part of it is dead. */
 const deadShare = 0.5;
+/**
+ * They are moved only when this part of all files is dead too. Files are in the order of time, so retention empties the oldest
+ * by itself, and to move its last records would be wasted work.
+ */
+const deadShareOfAll = 0.25;
 const namePattern = /^(\d{8,})\.values$/;
 const syncAsync = promisify(fdatasync);
 
@@ -105,6 +110,11 @@ export class ValueFiles {
   /** For the applied mark of the next batch. */
   get accounts(): Account[] {
     return [...this.#accounts].map(([file, { bytes, dead }]) => ({ file, bytes, dead }));
+  }
+
+  /** Whether the file is still needed. Its records may be read while a pin from before this call is held. */
+  has(file: number): boolean {
+    return this.#accounts.has(file);
   }
 
   get pendingBytes(): number {
@@ -178,7 +188,9 @@ export class ValueFiles {
   get worst(): Account | undefined {
     const full = this.accounts.filter(({ file }) => file !== this.#active?.file && !this.#unsettled.has(file));
     const share = ({ bytes, dead }: Account): number => dead / bytes;
-    return full.filter((account) => share(account) >= deadShare).sort((a, b) => share(b) - share(a))[0];
+    const sumOf = (part: "bytes" | "dead"): number => full.reduce((sum, account) => sum + account[part], 0);
+    const shareMin = sumOf("dead") >= deadShareOfAll * sumOf("bytes") ? deadShare : 1;
+    return full.filter((account) => share(account) >= shareMin).sort((a, b) => share(b) - share(a))[0];
   }
 
   /**

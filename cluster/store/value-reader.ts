@@ -59,6 +59,25 @@ export function readFrame(bytes: Buffer, at: number): Frame {
   return { key: bytes.toString("utf8", at + frameHeaderBytes, from), record, from };
 }
 
+export interface FoundRecord {
+  readonly key: string;
+  readonly record: Buffer;
+  readonly place: Place;
+  /** Where the next frame starts in the file. */
+  readonly end: number;
+}
+
+/** The complete frames of a chunk. @param offset of the chunk in the file */
+function* framesOf(chunk: Buffer, file: number, offset: number): Generator<FoundRecord> {
+  for (let at = 0; at < chunk.length;) {
+    const end = frameEnd(chunk, at);
+    if (end > chunk.length) return;
+    const { key, record, from } = readFrame(chunk, at);
+    yield { key, record, place: { file, offset: offset + from, length: record.length }, end: offset + end };
+    at = end;
+  }
+}
+
 // ------------------------------------------------------------------------------------------------------- reader
 
 /** It stays open until all reads have ended, even if the file was removed. */
@@ -70,6 +89,8 @@ interface OpenFile {
 
 /** Files that are kept open. Reads may hold further ones. */
 const openFilesMax = 64;
+/** Bytes of one read of frames; more for a frame that is larger. */
+const chunkBytes = 1024 * 1024;
 const readAsync = promisify(read);
 
 export class ValueReader {
@@ -116,6 +137,24 @@ export class ValueReader {
       closeUnused(opened);
     }
     return bytes;
+  }
+
+  /**
+   * Reads at least one frame, from `offset` on. The caller pins the value files.
+   * @returns undefined if the first frame reaches beyond the `bytes` of the file, which means that its head is damaged
+   * @throws as {@link readSync}
+   */
+  async readFrames(
+    { file, bytes }: { readonly file: number; readonly bytes: number },
+    offset: number,
+  ): Promise<Iterable<FoundRecord> | undefined> {
+    for (let length = Math.min(chunkBytes, bytes - offset); ;) {
+      const chunk = await this.read({ file, offset, length });
+      const end = frameEnd(chunk, 0);
+      if (end <= length) return framesOf(chunk, file, offset);
+      if (offset + end > bytes) return undefined;
+      length = end;
+    }
   }
 
   /** Closes a file that is about to be removed, once its reads have ended. */

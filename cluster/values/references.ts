@@ -5,6 +5,7 @@
 import { isReference, keyMark, parseKey, type Key } from "../../protocol/large-values.js";
 import { isEnvelope } from "../../protocol/run.js";
 import { keys } from "../../select/keys.js";
+import { withoutParts } from "../../select/packed.js";
 import type { Raw, State, Waiter } from "../../select/types.js";
 import { unpackedEntry } from "../requests/journal-packing.js";
 import { decodeRecord } from "../store/record.js";
@@ -41,9 +42,16 @@ export class References {
     if (!stored.includes(keyMark)) return;
     // Other records, such as remembered responses, repeat references that no run reads there.
     const record = decodeRecord(stored);
-    if (isOf(keys.state) || isOf(keys.data)) this.#hold(this.#findIn(record), id);
+    if (isOf(keys.state)) this.#addState(record as State);
+    if (isOf(keys.data)) this.#hold(this.#findIn(record), id);
     if (isOf(keys.chan) || isOf((chan) => keys.value(chan, 0))) this.#hold(this.#findIn(record), `channel ${id}`);
     if (isOf(() => keys.waiter(0, 0))) this.#hold(this.#findIn(record), (record as Waiter).state);
+  }
+
+  #addState(state: State): void {
+    const { chans = {}, data } = state.packed ?? {};
+    this.#hold(this.#findIn([withoutParts(state), data]), state.id);
+    for (const [rest, chan] of Object.entries(chans)) this.#hold(this.#findIn(chan), `channel ${state.id}${rest}`);
   }
 
   #addEntry(life: number, entry: Raw): void {

@@ -237,6 +237,16 @@ export const features = {
     before: "off",
     without: "`slct backup FILE` writes the large values to a second file, `FILE.values`.",
   },
+  packedStates: {
+    since: 4,
+    before: "off",
+    without: "A finished run keeps six or more records instead of two, so a node with millions of runs is slower.",
+  },
+  removalKeys: {
+    since: 4,
+    before: "off",
+    without: "After a long outage, timers wait until the leader has read all overdue removals.",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

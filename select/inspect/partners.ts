@@ -4,7 +4,7 @@
  */
 import { dataOf } from "../data.js";
 import { entriesOf } from "../journal.js";
-import { keys } from "../keys.js";
+import { chanIn } from "../packed.js";
 import { cancelChannel, namespaceOf, resultChannel } from "../../protocol/frozen/names.js";
 import { inboxChannel, isEndChannel, isHeartbeatOf, isMessage, isPrivateTo, ownerOf } from "../../protocol/names.js";
 import type { State, Waiter } from "../types.js";
@@ -38,7 +38,7 @@ export function isRoutine(reader: Reader, { id }: State, { chan, side }: Place):
 }
 
 function isProcess(reader: Reader, id: string): boolean {
-  return reader.get(keys.chan(cancelChannel(id))) !== undefined;
+  return chanIn(reader, cancelChannel(id)) !== undefined;
 }
 
 /** A process closes its result, and receives from its inbox. */

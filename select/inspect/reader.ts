@@ -6,6 +6,7 @@
 import { chanSeen } from "../chan.js";
 import { changesOf, plainRequest, type Change } from "../history.js";
 import { keys } from "../keys.js";
+import { chanIn } from "../packed.js";
 import type { Chan, State, Waiter } from "../types.js";
 import type { View } from "../view.js";
 import type { PartyOut, WaitOut } from "../../protocol/inspection.js";
@@ -87,7 +88,7 @@ export class Reader {
   }
 
   chan(id: string): Chan | undefined {
-    const chan = this.get<Chan>(keys.chan(id));
+    const chan = chanIn(this, id);
     return chan?.owners ? chanSeen(chan, (key) => this.get(key)) : chan;
   }
 

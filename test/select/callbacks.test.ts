@@ -35,7 +35,7 @@ function handOut(engine: TestEngine): string {
 }
 
 function expire(engine: TestEngine): void {
-  const due = engine.view.entries("t\0").map(([key]) => key);
+  const due = engine.deadlines().map(([key]) => key);
   engine.run({ kind: "expire", keys: due });
 }
 

@@ -2,7 +2,7 @@
  * An engine that counts what it reads and writes, with short names for commands and answers.
  */
 import { newestVersion } from "../../protocol/frozen/features.js";
-import { keys } from "../../select/keys.js";
+import { compareDue, isDeadlineKey, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, PutCommand } from "../../select/command.js";
 import type { Answer, Effect, Refusal } from "../../select/outcome.js";
@@ -85,10 +85,18 @@ export class TestEngine {
     );
   }
 
-  /** Kinds of the records that are there, `m` aside, each with its count. */
+  /** All armed deadlines, the earliest first. */
+  deadlines(): [key: string, deadline: unknown][] {
+    return this.view.entriesWhere(isDeadlineKey).sort(([a], [b]) => compareDue(a, b));
+  }
+
+  /** Kinds of the records that are there, `m` aside, each with its count. All deadlines count as `t`. */
   census(): Record<string, number> {
     const counts: Record<string, number> = {};
-    for (const [key] of this.view) if (key !== keys.meta) counts[key.charAt(0)] = (counts[key.charAt(0)] ?? 0) + 1;
+    for (const [key] of this.view) {
+      const kind = isDeadlineKey(key) ? "t" : key.charAt(0);
+      if (key !== keys.meta) counts[kind] = (counts[kind] ?? 0) + 1;
+    }
     return counts;
   }
 }

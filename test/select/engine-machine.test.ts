@@ -43,7 +43,7 @@ describe("locks", () => {
       expect(reason("nonsense")).toBe("stale");
       engine.nowMs += 5001;
       expect(reason(token)).toBe("expired");
-      const leases = engine.view.entries("t\0").filter(([, d]) => (d as { kind: string }).kind === "lease");
+      const leases = engine.deadlines().filter(([, d]) => (d as { kind: string }).kind === "lease");
       engine.run({ kind: "expire", keys: leases.map(([key]) => key) });
       expect(reason(token)).toBe("expired");
       const next = engine.hand();
@@ -56,7 +56,7 @@ describe("locks", () => {
     const engine = new TestEngine();
     engine.run(put("a", [now()]));
     const lock = engine.hand();
-    const old = engine.view.entries("t\0").map(([key]) => key);
+    const old = engine.deadlines().map(([key]) => key);
     engine.nowMs += 4000;
     const details = new TextEncoder().encode('"half"');
     expect(engine.answer({ kind: "lock", id: "a", lock, forMs: 5000, details })).toMatchObject({
@@ -120,7 +120,7 @@ test("commands that make no sense are refused or ignored, and never throw", () =
     selects: [{ cases: [{ deadlineMs: Number.MAX_SAFE_INTEGER }, {}] }],
   });
   engine.run({ kind: "delete", id: "c", force: true });
-  expect(engine.view.entries("t\0").filter(([key]) => key.includes("9007199254740991"))).toEqual([]);
+  expect(engine.deadlines().filter(([key]) => key.includes("9007199254740991"))).toEqual([]);
   expect(engine.refusal(put("d", [now("1"), now("1")])).code).toBe("bad_request");
   const twice: SelectSpec = { id: "1", choice: "random", cases: [{ op: "default" }, { op: "default" }] };
   expect(engine.refusal(put("d", [twice])).code).toBe("bad_request");

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { expect } from "vitest";
 import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
+import { isDeadlineKey } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Extras } from "../../select/command.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../select/types.js";
@@ -47,7 +48,7 @@ class Fuzz {
 
   learn(view: MapView): void {
     for (const [key, value] of view) {
-      if (key.startsWith("t\0")) this.#keys.push(key);
+      if (isDeadlineKey(key)) this.#keys.push(key);
       const lock = typeof value === "object" && value && "lock" in value ? value.lock : undefined;
       if (typeof lock === "object" && lock && "token" in lock) this.#tokens.push(String(lock.token));
     }

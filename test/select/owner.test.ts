@@ -19,7 +19,7 @@ function open(version = newestVersion, retentionMs = settings.retentionMs): Test
 
 /** One entry with the deadlines of this kind. */
 function expire(engine: TestEngine, kind: Deadline["kind"]): void {
-  const due = engine.view.entries("t\0").filter(([, one]) => (one as Deadline).kind === kind);
+  const due = engine.deadlines().filter(([, one]) => (one as Deadline).kind === kind);
   engine.answer({ kind: "expire", keys: due.map(([key]) => key) });
 }
 
@@ -45,7 +45,7 @@ test.each([0, 60_000])("with a retention of %d ms, channels of living states are
   engine.answer(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
   let looks = 0;
   for (const endMs = engine.nowMs + 10 * dayMs; engine.nowMs < endMs; looks++) {
-    const [key = ""] = engine.view.entries("t\0")[0] ?? [];
+    const [key = ""] = engine.deadlines()[0] ?? [];
     engine.nowMs = dueOf(key);
     expire(engine, "owned");
   }
@@ -107,13 +107,13 @@ test("W54 a shorter retention time counts for states that have ended, and for th
   engine.answer(put("a", [], { close: [{ chan: "c" }], own: ["c"] }));
   expire(engine, "retain");
   expire(engine, "owned");
-  const [early] = engine.view.entries("t\0");
+  const [early] = engine.deadlines();
   expect(dueOf(early?.[0] ?? "")).toBe(engine.nowMs + 10 * dayMs);
   shorten({ retentionMs: 5000, version: 2 });
   engine.nowMs += 1000;
   expire(engine, "owned");
   expire(engine, "retain");
-  expect(engine.view.entries("t\0").map(([key]) => dueOf(key) - engine.nowMs)).toEqual([4000, 5000]);
+  expect(engine.deadlines().map(([key]) => dueOf(key) - engine.nowMs)).toEqual([4000, 5000]);
   engine.nowMs += 5000;
   expire(engine, "retain");
   expire(engine, "owned");

@@ -3,7 +3,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { newestVersion } from "../../protocol/frozen/features.js";
-import { keys } from "../../select/keys.js";
+import { compareDue, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Entry } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
@@ -14,6 +14,7 @@ import { Random } from "../../tools/random.js";
 import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/invariants.js";
 import { Ledger } from "../../tools/sim/model/ledger.js";
 import { Model } from "../../tools/sim/model/model.js";
+import { lapsedStarts } from "../../tools/sim/model/packed.js";
 import { commandOf, pauseOf, settings } from "../../tools/sim/model/steps.js";
 import { canon } from "../../tools/sim/model/verdict.js";
 import { demand } from "../../tools/sim/model/model-error.js";
@@ -78,7 +79,7 @@ class Run {
         nowMs: this.#nowMs,
         index: this.log.length + 1,
         tokens: this.#tokens,
-        deadlines: [...this.#armed].sort(),
+        deadlines: [...this.#armed].sort(compareDue),
       }),
     );
     if (random.chance(0.02)) this.#other = restart(this.#otherView);
@@ -89,7 +90,7 @@ class Run {
   }
 
   get due(): readonly string[] {
-    return [...this.#armed].filter((key) => Number(key.slice(2, 18)) <= this.#nowMs).sort();
+    return [...this.#armed].filter((key) => Number(key.slice(2, 18)) <= this.#nowMs).sort(compareDue);
   }
 
   apply(command: Command): void {
@@ -97,6 +98,8 @@ class Run {
     this.log.push(entry);
     const due = command.kind === "expire" ? this.#dueOf(this.#records, command.keys) : [];
     const writes = this.#writes;
+    const states = this.view.entries(keys.state("")).map(([, state]) => state as State);
+    const lapsed = lapsedStarts(states, this.#records.meta?.nowMs ?? 0, this.#nowMs);
     const applied = this.#machine.apply(entry);
     const again = this.#other.apply(entry);
     if (!isDeepStrictEqual(applied, again)) demand(false, `two engines differ: ${canon(applied)} and ${canon(again)}`);
@@ -111,6 +114,7 @@ class Run {
     this.model.apply(entry, {
       applied,
       due,
+      lapsed,
       winner: (state, select) => winnerOf(applied, after, state, select),
       records: after,
     });
@@ -125,7 +129,7 @@ class Run {
 
   #dueOf(before: Records, wanted: readonly string[]) {
     const names = modelNames(this.model.world, before);
-    return [...new Set(wanted)].sort().flatMap((key) => findDeadline(this.model.world, before, names, key) ?? []);
+    return [...new Set(wanted)].flatMap((key) => findDeadline(this.model.world, before, names, key) ?? []);
   }
 
   #collect(applied: Applied, after: Records): void {
@@ -203,7 +207,10 @@ function winnerOf(applied: Applied, after: Records, state: ModelState, select: M
 function play(run: Run, steps: readonly number[]): void {
   const [first = 0] = steps;
   const version = Math.min(1 + (first % 5), newestVersion);
-  run.apply({ kind: "configure", seed: new Uint8Array(16).fill(first), settings: { ...settings, version } });
+  // With a short memory, a state that ends packs the response to its start.
+  const requestMemoryMs = first % 2 === 0 ? settings.requestMemoryMs : settings.retentionMs / 2;
+  const seed = new Uint8Array(16).fill(first);
+  run.apply({ kind: "configure", seed, settings: { ...settings, requestMemoryMs, version } });
   for (const step of steps) run.step(step);
   run.finish();
 }

@@ -6,7 +6,8 @@ import { InvariantError } from "../../protocol/frozen/invariant.js";
 import { chanSeen, waitersIn } from "../../select/chan.js";
 import { dataOf } from "../../select/data.js";
 import { entriesOf } from "../../select/journal.js";
-import { dueOf, keys } from "../../select/keys.js";
+import { compareDue, dueOf, isDeadlineKey, keys } from "../../select/keys.js";
+import { unpackAll } from "../../tools/sim/model/packed.js";
 import { Machine } from "../../select/machine.js";
 import type { Command } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
@@ -132,7 +133,7 @@ export class Session implements Names, Namer {
   }
 
   #dueBy(timeMs: number): readonly (readonly [string, number])[] {
-    return [...this.#armed].filter(([, dueMs]) => dueMs <= timeMs).sort(([a], [b]) => (a < b ? -1 : 1));
+    return [...this.#armed].filter(([, dueMs]) => dueMs <= timeMs).sort(([a], [b]) => compareDue(a, b));
   }
 
   /** One `expire` entry for everything due now. */
@@ -204,8 +205,8 @@ export class Session implements Names, Namer {
   }
 
   #residue(): readonly string[] {
-    const left = [...this.view].map(([key]) => key).filter((key) => key !== keys.meta);
-    const printed = left.sort().map((key) => {
+    const left = [...unpackAll(this.view).keys()].filter((key) => key !== keys.meta);
+    const printed = left.map((key) => (isDeadlineKey(key) ? `t${key.slice(1)}` : key)).sort().map((key) => {
       return key.startsWith("t\0") ? `t/${printTime(dueOf(key), this)}` : key.replaceAll("\0", "/");
     });
     return printed.length === 0 ? ["nothing"] : printed;
@@ -224,7 +225,7 @@ export class Session implements Names, Namer {
       case "tick":
         return this.#tick().join("\n");
       case "fire": {
-        const armed = [...this.#armed.keys()].sort();
+        const armed = [...this.#armed.keys()].sort(compareDue);
         return this.#print(this.apply({ kind: "expire", keys: [...armed, ...armed, "t\0nonsense"] })).join("\n");
       }
       case "restart":

@@ -43,7 +43,7 @@ describe("a deadline", () => {
     expect([isAwake("a"), isAwake("b")]).toEqual([false, true]);
     await vi.advanceTimersByTimeAsync(50_000);
     expect(isAwake("a")).toBe(true);
-    expect(world.rangeCalls).toBeLessThan(20);
+    expect(world.rangeCalls).toBeLessThan(30);
   });
 
   it("armed while the store is scanned is not lost", async () => {

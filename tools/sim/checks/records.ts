@@ -4,12 +4,14 @@
 import { configurationKey } from "../../../cluster/members/configuration.js";
 import type { Configuration } from "../../../raft/types.js";
 import { keys } from "../../../select/keys.js";
+import { packerOf } from "../../../select/packed.js";
 import type { PendingRecord } from "../../../select/pending.js";
 import type { Deadline } from "../../../select/timer.js";
 import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.js";
 import type { Pool, Ticket } from "../../../select/limits/types.js";
 import type { View } from "../../../select/view.js";
 import type { Records } from "../model/invariants.js";
+import { isPackedState, lapsedStarts, partsOf } from "../model/packed.js";
 import type { Writes } from "../cluster/store.js";
 
 export class SortedRecords implements View, Records {
@@ -31,6 +33,9 @@ export class SortedRecords implements View, Records {
   /** The members; undefined before the first change. */
   configuration: Configuration | undefined;
   readonly #all = new Map<string, unknown>();
+  /** The packed states by their keys, and the records that they hold. */
+  readonly #packed = new Map<string, State>();
+  readonly #parts = new Map<string, unknown>();
   #writes: [string, unknown][] = [];
 
   get(key: string): unknown {
@@ -40,15 +45,20 @@ export class SortedRecords implements View, Records {
   put(key: string, value: unknown): void {
     this.#all.set(key, value);
     this.#writes.push([key, value]);
-    if (key === keys.meta) this.meta = value as Meta;
+    if (key === keys.meta) this.#setMeta(value as Meta);
     else if (key === configurationKey) this.configuration = value as Configuration;
-    else this.#kind(key).set(nameOf(key), value);
+    else this.#change(key);
   }
 
   del(key: string): void {
     this.#all.delete(key);
     this.#writes.push([key, undefined]);
-    this.#kind(key).delete(nameOf(key));
+    this.#change(key);
+  }
+
+  /** The keys of the packed responses that an entry at this time makes the engine forget. */
+  lapsedAt(nowMs: number): string[] {
+    return lapsedStarts(this.#packed.values(), this.meta?.nowMs ?? 0, nowMs);
   }
 
   /** The records written since the last call. */
@@ -56,6 +66,33 @@ export class SortedRecords implements View, Records {
     const writes = this.#writes;
     this.#writes = [];
     return writes;
+  }
+
+  #setMeta(meta: Meta): void {
+    const lapsed = this.lapsedAt(meta.nowMs);
+    this.meta = meta;
+    for (const key of lapsed) this.#change(keys.state(packerOf(key) ?? ""));
+  }
+
+  /** Shows the record of this key, and the records that it holds or has held. */
+  #change(key: string): void {
+    const record = this.#all.get(key);
+    const before = this.#packed.get(key);
+    const held = before === undefined ? [] : [...partsOf(before, 0).keys()];
+    for (const partKey of held) this.#parts.delete(partKey);
+    this.#packed.delete(key);
+    if (isPackedState(key, record)) {
+      this.#packed.set(key, record);
+      for (const [partKey, part] of partsOf(record, this.meta?.nowMs ?? 0)) {
+        this.#parts.set(partKey, part);
+        held.push(partKey);
+      }
+    }
+    for (const changed of [key, ...held]) {
+      const shown = this.#parts.get(changed) ?? this.#all.get(changed);
+      if (shown === undefined) this.#kind(changed).delete(nameOf(changed));
+      else this.#kind(changed).set(nameOf(changed), shown);
+    }
   }
 
   #kind(key: string): Map<string, unknown> {
@@ -73,6 +110,7 @@ export class SortedRecords implements View, Records {
       case "w":
         return this.waiters;
       case "t":
+      case "e":
         return this.deadlines;
       case "p":
         return this.pending;

@@ -139,6 +139,7 @@ export class Reference {
     const entry = { index, nowMs: this.#nowMs, command };
     const isConfigured = this.records.meta !== undefined || command.kind === "configure";
     const due = command.kind === "expire" ? this.#dueOf(command.keys) : [];
+    const lapsed = this.records.lapsedAt(this.#nowMs);
     const applied = this.#machine.apply(entry);
     if (!isConfigured) {
       check(!applied.outcome.ok, "model", `accepted before the settings were there: ${index}`);
@@ -148,6 +149,7 @@ export class Reference {
       this.model.apply(entry, {
         applied,
         due,
+        lapsed,
         winner: (state, select) => this.#winnerOf(applied, state, select),
         records: this.records,
       });
@@ -162,7 +164,7 @@ export class Reference {
 
   #dueOf(wanted: readonly string[]) {
     const names = modelNames(this.model.world, this.records);
-    return [...new Set(wanted)].sort().flatMap((key) => findDeadline(this.model.world, this.records, names, key) ?? []);
+    return [...new Set(wanted)].flatMap((key) => findDeadline(this.model.world, this.records, names, key) ?? []);
   }
 
   #winnerOf(applied: Applied, state: ModelState, select: ModelSelect): number | undefined {

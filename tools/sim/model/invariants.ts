@@ -7,11 +7,12 @@ import { owedLabel } from "../../../protocol/frozen/names.js";
 import { isAbandonedHolder } from "../../../select/abandoned.js";
 import { dataInStateMax } from "../../../select/data.js";
 import { historyKeys } from "../../../select/history.js";
-import { dueOf, keys } from "../../../select/keys.js";
+import { dueOf, isDeadlineKey, keys } from "../../../select/keys.js";
 import type { PendingRecord } from "../../../select/pending.js";
 import type { Pool, Ticket } from "../../../select/limits/types.js";
 import { checkLimits } from "./limits.js";
 import { checkJournals } from "./journals.js";
+import { unpackAll } from "./packed.js";
 import type { Deadline } from "../../../select/timer.js";
 import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
 import { versionOf } from "../../../select/version.js";
@@ -39,12 +40,12 @@ export function readRecords(records: Iterable<readonly [string, unknown]>): Reco
   const kinds: Record<string, Map<string, unknown>> = {};
   for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j", "h", "o", "k", "l"]) kinds[kind] = new Map();
   let meta: Meta | undefined;
-  for (const [key, value] of records) {
+  for (const [key, value] of unpackAll(records)) {
     if (key === keys.meta) {
       meta = value as Meta;
       continue;
     }
-    const kind = kinds[key.slice(0, 1)];
+    const kind = kinds[isDeadlineKey(key) ? "t" : key.slice(0, 1)];
     if (!kind || key[1] !== "\0") throw new Error(`a key of no known kind: ${JSON.stringify(key)}`);
     kind.set(key, value);
   }

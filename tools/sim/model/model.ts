@@ -31,6 +31,8 @@ export interface Seen {
   readonly records: Records;
   /** The deadlines of the model that belong to the keys of an `expire` command, in the order of the keys. */
   readonly due: readonly ModelDeadline[];
+  /** Responses to starts whose time has ended with this entry, and that the engine forgets without an `expire` command. */
+  readonly lapsed: readonly string[];
 }
 
 export class Model {
@@ -49,6 +51,7 @@ export class Model {
     this.#seen = seen;
     this.#recalled = false;
     this.world.begin(entry, seen.winner);
+    for (const key of seen.lapsed) this.#forget(key);
     const { outcome } = seen.applied;
     const verdict = this.#repeat(entry.command) ?? this.#run(entry.command);
     if ("refuse" in verdict) {
@@ -61,6 +64,12 @@ export class Model {
     this.#settle();
     verdict.expect(outcome.answer);
     if (!this.#recalled) this.#remember(outcome.answer);
+  }
+
+  #forget(key: string): void {
+    const deadline = this.world.deadlines.find((one) => one.memory === key);
+    demand(deadline !== undefined && deadline.dueMs <= this.#now, `${canon(key)} is forgotten before its time`);
+    expire(this.world, deadline);
   }
 
   get #now(): number {
