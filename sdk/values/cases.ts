@@ -8,6 +8,7 @@ import { labelOfCase } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/answers.js";
 import { nameOf, validate, type ChannelLike } from "./channel.js";
+import { copyOf } from "./json.js";
 import { durationMs, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { toJson } from "./json.js";
@@ -64,8 +65,10 @@ export function recv<T = Json, End = Json | undefined>(
     body: () => ({ Op: 1, Chan, ...begin(options) }),
     label: labelOfCase({ Op: 1, Chan }),
     read: (result) => {
-      if (!result.Ok) return { ok: false, closed: true, value: result.Data as End };
-      const value = validate(chan, result.Data);
+      // The code of a run may change the value, and its journal has the result.
+      const data = copyOf(result.Data);
+      if (!result.Ok) return { ok: false, closed: true, value: data as End };
+      const value = validate(chan, data);
       return value instanceof Promise ? value.then((later) => ({ ok: true, value: later })) : { ok: true, value };
     },
   };

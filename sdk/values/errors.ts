@@ -218,7 +218,7 @@ export function readError(written: unknown): Failure {
   ) as Partial<Record<keyof WrittenError, unknown>>;
   const failure = new Failure(typeof message === "string" ? message : JSON.stringify(written), {
     ...(typeof code === "string" && { code }),
-    ...(details !== undefined && { details: details as Json }),
+    ...(details !== undefined && { details: structuredClone(details) as Json }),
     ...(typeof fields === "object" && fields !== null && { fields: fields as Fields }),
     ...(maybeDone === true && { maybeDone }),
     ...(cause !== undefined && { cause: readError(cause) }),

@@ -12,7 +12,7 @@ import type { Bytes, Escaped, Reference } from "../../protocol/large-values.js";
 import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
-import { depthMax, hasMark, plainCopy } from "./plain.js";
+import { depthMax, plainCopy } from "./plain.js";
 import type { Path, Stored, StoredInput } from "../../protocol/run.js";
 import type { Json } from "../../protocol/answers.js";
 
@@ -123,11 +123,11 @@ export function store(value: unknown, what: string, code?: Code): Stored {
   return { value: json, ...(dates.length > 0 && { dates }) };
 }
 
-/** The value that was stored. It is a copy if it has dates or bytes. */
+/** A copy of the value that was stored. The code of a run may change it, and the journal must keep what the code has got. */
 export function restore({ value, none, dates }: Stored): unknown {
   if (none) return undefined;
   // Anyone can send a message or settle a promise, so `dates` may be anything.
-  if (!Array.isArray(dates)) return hasMark(value) ? revived(value) : value;
+  if (!Array.isArray(dates)) return plainCopy(value) ?? revived(copyOf(value));
   const paths = (dates as unknown[]).filter((path) => Array.isArray(path)) as Path[];
   return revived(paths.reduce(withDate, copyOf(value)));
 }

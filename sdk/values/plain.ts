@@ -53,15 +53,6 @@ function copyMembers(members: Readonly<Record<string, unknown>>, depthLeft: numb
   return copy;
 }
 
-/** Whether a part of `value` has the member `$slct`, as bytes, references and all other forms have. */
-export function hasMark(value: unknown): boolean {
-  if (typeof value !== "object" || value === null) return false;
-  if (Array.isArray(value)) return value.some(hasMark);
-  const members = value as Readonly<Record<string, unknown>>;
-  for (const name in members) if (name === "$slct" || (isOwn(members, name) && hasMark(members[name]))) return true;
-  return false;
-}
-
 /** Within `for … in`, V8 answers this call without a lookup. It does not do that for `Object.hasOwn`. */
 export function isOwn(members: object, name: string): boolean {
   return Object.prototype.hasOwnProperty.call(members, name);
