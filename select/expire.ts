@@ -15,7 +15,7 @@ import { dueOf, isDeadlineKey } from "./keys.js";
 import { spendLate } from "./limits/place.js";
 import { checkOwners } from "./owner.js";
 import { caseDue } from "./select.js";
-import { removeState, removeUnread } from "./state.js";
+import { removeState } from "./state.js";
 import { unreachable } from "../protocol/frozen/invariant.js";
 import { arm, wholeMs } from "./timer.js";
 import type { Deadline } from "./timer.js";
@@ -105,7 +105,7 @@ function endDelay(txn: Txn, id: StateId): void {
 }
 
 function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
-  if (removal !== undefined && removeUnread(txn, id, removal)) return;
+  if (removal !== undefined) txn.packing?.skipReading(id, removal);
   const draft = openState(txn, id);
   if (!draft || draft.now.lock) return;
   if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;

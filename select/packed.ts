@@ -43,7 +43,9 @@ export function packChan({ id, life }: State, chan: Chan): PackedChan {
 }
 
 function isPlainOwner(owner: NonNullable<Chan["owners"]>[number] | undefined, id: StateId, life?: number): boolean {
-  return owner?.state === id && owner.life === life && (owner.untilMs ?? owner.isUnread ?? owner.isEarlier) === undefined;
+  return (
+    owner?.state === id && owner.life === life && (owner.untilMs ?? owner.isUnread ?? owner.isEarlier) === undefined
+  );
 }
 
 /** @returns undefined unless the state holds this channel */

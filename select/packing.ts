@@ -28,7 +28,7 @@ export class Packing {
   /** The writes of the entry. Undefined deletes a record. */
   readonly #writes: Writes;
   readonly #nowMs: number;
-  /** The records in each packed state that the entry has read or removed, as they were before the entry. */
+  /** The records in each packed state that the entry has read, as they were before the entry. */
   #opened: Map<StateId, ReadonlyMap<string, unknown>> | undefined;
   /** All of those records, by their keys. */
   #parts: Map<string, unknown> | undefined;
@@ -51,15 +51,9 @@ export class Packing {
     return state?.packed === undefined ? undefined : this.#open(state).get(key);
   }
 
-  /**
-   * Deletes a packed state with all that it holds, without reading it.
-   * @returns false if the entry has read it already. Then nothing is deleted
-   */
-  deleteUnread(id: StateId): boolean {
-    if (this.#opened?.has(id)) return false;
-    (this.#opened ??= new Map()).set(id, new Map());
-    this.#writes.set(keys.state(id), undefined);
-    return true;
+  /** The entry is about to remove this packed state. Unless it has read the state already, it gets a stand-in from the deadline. */
+  skipReading(id: StateId, removal: Removal): void {
+    if (!this.#opened?.has(id)) this.#open(standIn(id, removal));
   }
 
   /**
@@ -182,9 +176,32 @@ function removalOf(state: State, packed: Packed): Removal | undefined {
   let closed = 0;
   for (const rest of listed) {
     const chan = packed.chans[rest];
-    if (chan === undefined || (chan.owners ?? chan.ownedKey ?? chan.closed?.deadlineKey) !== undefined) return undefined;
+    if (chan === undefined || (chan.owners ?? chan.ownedKey ?? chan.closed?.deadlineKey) !== undefined)
+      return undefined;
     if (chan.closed?.atMs !== undefined) closed += 1;
   }
   const entries = life === undefined || journal === undefined ? undefined : { life, length: journal.length };
   return present({ status, createdAtMs, updatedAtMs, labels, listed, closed, journal: entries });
+}
+
+/** A state whose removal has the same writes and effects as that of the real one. */
+function standIn(id: StateId, removal: Removal): State {
+  const { status, createdAtMs, updatedAtMs, listed, journal } = removal;
+  const chans: Record<string, PackedChan> = {};
+  // The engine only counts the closed channels, so it does not matter which they are.
+  for (const [at, rest] of listed.entries()) chans[rest] = at < removal.closed ? { closed: { atMs: updatedAtMs } } : {};
+  return {
+    id,
+    status,
+    version: 0,
+    selects: [],
+    data: null,
+    attempt: 0,
+    createdAtMs,
+    updatedAtMs,
+    life: journal?.life ?? 0,
+    journal: { id: 0, length: journal?.length ?? 0 },
+    listed,
+    packed: { chans },
+  };
 }

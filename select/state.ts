@@ -12,10 +12,9 @@ import { removeEntries } from "./journal.js";
 import { checkLock, clearDelay, lockRefusal, pause, resume } from "./lock.js";
 import { leaveListed } from "./owner.js";
 import { withdrawSelects } from "./select.js";
-import { disarm, type Removal } from "./timer.js";
+import { disarm } from "./timer.js";
 import type { CommandOf } from "./command.js";
 import type { Txn } from "./txn.js";
-import type { StateId } from "./types.js";
 import { done, refuse, type Handled } from "./outcome.js";
 
 export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
@@ -73,19 +72,4 @@ export function removeState(txn: Txn, draft: Draft): void {
     removeEntries(txn, { owner: { state: now.id, life }, from: 0, to: journal.length });
   touch(draft, "state.deleted");
   for (const seq of txn.demands.onState(draft.id)) txn.grants.set(seq, []);
-}
-
-/**
- * Does what {@link removeState} and the end of the entry would do for a packed state, from its deadline alone.
- * @returns false if the entry has read the state, which it may have changed
- */
-export function removeUnread(txn: Txn, id: StateId, { status, listed, closed, journal }: Removal): boolean {
-  if (!txn.packing?.deleteUnread(id)) return false;
-  txn.count(status, undefined);
-  txn.closed -= closed;
-  if (journal) removeEntries(txn, { owner: { state: id, life: journal.life }, from: 0, to: journal.length });
-  for (const rest of listed) txn.effects.push({ kind: "chan", type: "chan.deleted", id: id + rest });
-  txn.effects.push({ kind: "state", type: "state.deleted", id });
-  for (const seq of txn.demands.onState(id)) txn.grants.set(seq, []);
-  return true;
 }

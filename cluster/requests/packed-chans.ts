@@ -53,7 +53,8 @@ function amongStates(chanKey: string): string {
 function statesBefore(store: Pick<Store, "get">, name: string): State[] {
   const states: State[] = [];
   for (let end = 1; end < name.length; end++) {
-    const state = name.charAt(end) <= "/" ? (store.get(keys.state(name.slice(0, end))) as State | undefined) : undefined;
+    const state =
+      name.charAt(end) <= "/" ? (store.get(keys.state(name.slice(0, end))) as State | undefined) : undefined;
     if (state !== undefined) states.push(state);
   }
   return states;

@@ -8,6 +8,7 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { compareKeys } from "../../select/keys.js";
 import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "./archive-format.js";
 import { makeDirectory } from "../disk/directory.js";
 import { damaged } from "../disk/storage-error.js";
@@ -64,6 +65,8 @@ interface Transfer {
   readonly id: string;
   readonly db: Db;
   readonly values: ValueFiles;
+  /** The key of the last record that has arrived. */
+  last: string;
   /** The records that LevelDB does not have yet, and their size. */
   batch: Batch | undefined;
   bytes: number;
@@ -84,7 +87,7 @@ export class LevelIncoming implements Incoming {
     await this.discard();
     await makeDirectory(this.#dir);
     const values = await ValueFiles.open(this.#dir, []);
-    this.#transfer = { id, db: await openLevel(this.#dir), values, batch: undefined, bytes: 0 };
+    this.#transfer = { id, db: await openLevel(this.#dir), values, last: "", batch: undefined, bytes: 0 };
     await write(this.#transfer, { sync: true });
     return "";
   }
@@ -93,6 +96,9 @@ export class LevelIncoming implements Incoming {
     const transfer = this.#opened();
     const batch = (transfer.batch ??= transfer.db.batch());
     for (const [key, stored] of records) {
+      // A record that came twice would leave dead bytes in a value file, which no account knows of.
+      if (compareKeys(key, transfer.last) <= 0) continue;
+      transfer.last = key;
       const place = belongsInValueFile(key, stored) ? transfer.values.append(key, stored) : undefined;
       batch.put(key, place === undefined ? stored : encodePointer(key, { place, sum: stored.readUInt32LE() }));
       transfer.bytes += key.length + stored.length;
@@ -159,11 +165,11 @@ export class LevelIncoming implements Incoming {
       if (stored === undefined || checkRecord(transferKey, stored) === undefined) return undefined;
       const found = decodeRecord(stored) as { readonly id?: string; readonly accounts: readonly Account[] };
       if (found.id !== id) return undefined;
-      const [last] = await db.keys({ gt: transferKey, reverse: true, limit: 1 }).all();
+      const [last = ""] = await db.keys({ gt: transferKey, reverse: true, limit: 1 }).all();
       // This cuts off what was appended after the last batch.
       const values = await ValueFiles.open(this.#dir, found.accounts);
-      this.#transfer = { id, db, values, batch: undefined, bytes: 0 };
-      return last ?? "";
+      this.#transfer = { id, db, values, last, batch: undefined, bytes: 0 };
+      return last;
     } finally {
       if (this.#transfer === undefined) await db.close();
     }

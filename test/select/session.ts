@@ -206,9 +206,12 @@ export class Session implements Names, Namer {
 
   #residue(): readonly string[] {
     const left = [...unpackAll(this.view).keys()].filter((key) => key !== keys.meta);
-    const printed = left.map((key) => (isDeadlineKey(key) ? `t${key.slice(1)}` : key)).sort().map((key) => {
-      return key.startsWith("t\0") ? `t/${printTime(dueOf(key), this)}` : key.replaceAll("\0", "/");
-    });
+    const printed = left
+      .map((key) => (isDeadlineKey(key) ? `t${key.slice(1)}` : key))
+      .sort()
+      .map((key) => {
+        return key.startsWith("t\0") ? `t/${printTime(dueOf(key), this)}` : key.replaceAll("\0", "/");
+      });
     return printed.length === 0 ? ["nothing"] : printed;
   }
 

@@ -46,6 +46,18 @@ describe("timers and leases", () => {
     expect(world.expired()[0]).toEqual(urgent);
   });
 
+  it("are proposed without a read of the overdue removals that have keys of their own", async () => {
+    const world = open();
+    const removals = times(startMs - 30_000, 3000).map((at) => keys.removal(at, at));
+    for (const [n, key] of removals.entries()) world.engine.view.put(key, removal(n));
+    const urgent = arm(world, times(startMs - 5000, 50), timer);
+    world.timers.start();
+    await vi.advanceTimersByTimeAsync(1000);
+    expect(world.expired().flat()).toEqual([...urgent, ...removals]);
+    // One page for each of the two kinds among the timers, and four of removals.
+    expect(world.world.rangeCalls).toBe(6);
+  });
+
   it("that are armed while removals are being committed do not wait for them", async () => {
     const world = open();
     arm(world, times(startMs - 30_000, 3000), removal);

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { LevelIncoming } from "../../../cluster/snapshots/incoming.js";
+import { LevelRecords } from "../../../cluster/store/level-records.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
 import { Random } from "../../../tools/random.js";
@@ -27,7 +28,7 @@ function pairsOf(count: number): { pairs: StoredPair[]; trailer: { records: numb
   const hash = new StateHash();
   const pairs = Array.from({ length: count }, (_, n): StoredPair => {
     const key = `${n % 3 === 0 ? "s\0" : "d\0\u{1f600}"}${n}`;
-    const { bytes, sum } = encodeRecord(key, random.bytes(200));
+    const { bytes, sum } = encodeRecord(key, random.bytes(n % 5 === 0 ? 1500 : 200));
     hash.add(key, sum);
     return [key, bytes];
   });
@@ -66,7 +67,7 @@ test("H7 a piece that comes twice changes nothing", async () => {
   const incoming = new LevelIncoming(dir);
   const { pairs, trailer } = pairsOf(100);
   await incoming.open("one");
-  for (const from of [0, 40, 20, 40, 60, 80]) await incoming.add(pairs.slice(from, from + 20));
+  for (const from of [0, 20, 40, 20, 40, 60, 80]) await incoming.add(pairs.slice(from, from + 20));
   await incoming.complete(at, trailer);
   await expectWhole(100);
 });
@@ -144,6 +145,56 @@ test("L6 a transfer whose files a crash damaged still ends with a complete snaps
     await expectWhole(1200);
     await again.discard();
   }
+});
+
+test("large records and packed states go to value files, as they do in a flush", async () => {
+  const values = {
+    "d\0large": new Uint8Array(1024),
+    "s\0open": { id: "open" },
+    "s\0packed": { packed: { chans: {} } },
+  };
+  const hash = new StateHash();
+  const incoming = new LevelIncoming(dir);
+  await incoming.open("one");
+  for (const [key, value] of Object.entries(values)) {
+    const { bytes, sum } = encodeRecord(key, value);
+    hash.add(key, sum);
+    await incoming.add([[key, bytes]]);
+  }
+  await incoming.complete(at, { records: hash.records, hash: hash.digits });
+  const { records } = await LevelRecords.open(join(dir, "incoming"));
+  const inFiles = Object.keys(values).filter((key) => records.headSync(key)?.place !== undefined);
+  await records.close();
+  expect(inFiles).toEqual(["d\0large", "s\0packed"]);
+});
+
+test.each([
+  ["has more than LevelDB knows of", (bytes: Buffer) => Buffer.concat([bytes, bytes.subarray(0, 700)]), true],
+  ["is too short", (bytes: Buffer) => bytes.subarray(0, -1), false],
+])("after a crash, a value file %s", async (_, crash, continues) => {
+  const { pairs, trailer } = pairsOf(300);
+  const first = new LevelIncoming(dir);
+  await first.open("one");
+  await first.add(pairs.slice(0, 200));
+  await first.close();
+  const file = join(dir, "incoming", "values", "00000001.values");
+  await writeFile(file, crash(await readFile(file)));
+  const again = new LevelIncoming(dir);
+  expect(await again.open("one")).toBe(continues ? pairs[199]?.[0] : "");
+  await again.add(pairs);
+  await again.complete(at, trailer);
+  await expectWhole(300);
+});
+
+test("a snapshot whose value file has changed on the disk is refused", async () => {
+  const { pairs, trailer } = pairsOf(50);
+  const incoming = new LevelIncoming(dir);
+  await incoming.open("one");
+  await incoming.add(pairs);
+  await incoming.open("one");
+  const file = join(dir, "incoming", "values", "00000001.values");
+  await writeFile(file, (await readFile(file)).fill(0, 500, 510));
+  await expect(incoming.complete(at, trailer)).rejects.toMatchObject({ kind: "corrupt" });
 });
 
 test("records are refused while no transfer is open", async () => {

@@ -3,6 +3,7 @@
  * Version 4 adds debts, and references to runs.
  */
 import { owedLabel, resultChannel } from "../../../protocol/frozen/names.js";
+import { inboxChannel } from "../../../protocol/names.js";
 import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../select/command.js";
 import { rawOf } from "../../../select/json.js";
 import type { CaseSpec, Closing, Limit, Need, Take } from "../../../select/types.js";
@@ -66,7 +67,7 @@ export function runPartsOf(random: Random, id: string): Extras {
   const chan = resultChannel(id);
   return {
     ...(random.chance(0.25) && { spawn }),
-    ...(isRun && random.chance(0.7) && { own: [chan] }),
+    ...(isRun && random.chance(0.7) && { own: random.chance(0.3) ? [chan, inboxChannel(id, "go")] : [chan] }),
     ...(isRun && random.chance(0.2) && { reopen: [chan] }),
     ...(isRun && random.chance(0.3) && { close: [{ chan, value: rawOf(random.below(100)), ifOpen: true }] }),
     ...(random.chance(0.05) && { disown: [resultChannel(child)] }),

@@ -1,0 +1,136 @@
+/** A state that has ended is one record, and readers cannot tell. The model test checks that the engine cannot either. */
+import { expect, test } from "vitest";
+import { listChans, listStates, readChan, readState, type Readable } from "../../cluster/requests/queries.js";
+import { features } from "../../protocol/frozen/features.js";
+import { changesOf } from "../../select/history.js";
+import { rawOf } from "../../select/json.js";
+import { compareKeys, keys } from "../../select/keys.js";
+import { packedBytesMax } from "../../select/packing.js";
+import type { PutCommand } from "../../select/command.js";
+import type { State } from "../../select/types.js";
+import { Random } from "../../tools/random.js";
+import { put, recv, settings, TestEngine } from "./engine-fixture.js";
+
+const before = features.packedStates.since - 1;
+
+/** Starts a run that ends at once. */
+function finished(id: string, more: Partial<PutCommand> = {}): PutCommand {
+  const own = [`${id}/cancel`, `${id}/result`];
+  return put(id, [], { own, close: [{ chan: `${id}/result`, value: rawOf(id) }], requestId: "first", ...more });
+}
+
+function readable({ view }: TestEngine): Readable {
+  const range: Readable["range"] = ({ gte, lt, limit }) => {
+    const found = view.entriesWhere((key) => compareKeys(key, gte) >= 0 && compareKeys(key, lt) < 0);
+    return Promise.resolve(found.slice(0, limit));
+  };
+  return { get: (key) => view.get(key), range };
+}
+
+function expireAll(engine: TestEngine, afterMs: number) {
+  engine.nowMs += afterMs;
+  const due = engine.deadlines().filter(([key]) => key.slice(2) < keys.deadline(engine.nowMs + 1, 0).slice(2));
+  return engine.run({ kind: "expire", keys: due.map(([key]) => key) });
+}
+
+test.each([
+  ["small data", 10, { s: 1, t: 1 }],
+  ["data that had a record", packedBytesMax - 2, { s: 1, t: 1 }],
+  ["larger data", packedBytesMax, { s: 1, t: 1, d: 1 }],
+])("the records of a finished run with %s", (_, length, census) => {
+  const engine = new TestEngine();
+  const data = rawOf("x".repeat(length));
+  engine.answer(finished("a", { data }));
+  expect(engine.census()).toEqual(census);
+  expect(readState(readable(engine), "a")?.data).toEqual(data);
+  expect(readState(readable(engine), "a")?.state.packed).toBeUndefined();
+  expireAll(engine, settings.retentionMs);
+  expect(engine.census()).toEqual({});
+});
+
+test("an inbox and the pages of the history are packed too, but not an inbox that has a value", () => {
+  const [packed, separate] = [new TestEngine(), new TestEngine(before)].map((engine) => {
+    engine.answer(put("a", [recv("never")]));
+    for (const chan of ["a/~in/empty", "a/~in/full"]) engine.answer({ kind: "make", chan, buffer: 1, owner: "a" });
+    engine.answer({ kind: "select", route: "send", cases: [{ op: "send", chan: "a/~in/full" }], choice: "random" });
+    for (let n = 0; n < 10; n++) {
+      engine.answer({ kind: "pause", id: "a", reason: `${n}` });
+      engine.answer({ kind: "resume", id: "a" });
+    }
+    engine.answer({ kind: "patch", id: "a", digest: "end", force: true, cancel: ["1"] });
+    return engine;
+  }) as [TestEngine, TestEngine];
+  expect(packed.census()).toEqual({ s: 1, t: 1, c: 1, v: 1 });
+  const history = ({ view }: TestEngine) => changesOf(view, view.get(keys.state("a")) as State);
+  expect(history(packed).length).toBeGreaterThan(16);
+  expect(history(packed)).toEqual(history(separate));
+  expect(readChan(readable(packed), "a/~in/empty")?.chan).toMatchObject({ explicit: true, buffer: 1 });
+  expireAll(packed, settings.retentionMs);
+  expect(packed.census()).toEqual({});
+});
+
+test("a repeated start gets its first response for the same time, also after its run was deleted", () => {
+  for (const isDeleted of [false, true]) {
+    const engine = new TestEngine();
+    const first = engine.answer(finished("a"));
+    if (isDeleted) engine.answer({ kind: "delete", id: "a", force: true });
+    expireAll(engine, settings.requestMemoryMs - 1);
+    expect(engine.run(finished("a")).outcome).toEqual({ ok: true, answer: first, repeated: true });
+    expireAll(engine, 1);
+    expect(engine.run(finished("a")).outcome).not.toHaveProperty("repeated");
+  }
+});
+
+test("a removal from the deadline alone has the effects of any other", () => {
+  const [unread, read] = [new TestEngine(), new TestEngine(before)].map((engine) => {
+    engine.answer(finished("a", { labels: ["x=1"], journal: { add: [rawOf(1), rawOf(2)] } }));
+    const { effects } = expireAll(engine, settings.retentionMs);
+    const { counts, closed } = engine.view.get(keys.meta) as Record<string, unknown>;
+    return { effects, counts, closed, census: engine.census() };
+  });
+  expect(unread).toEqual(read);
+  expect(unread?.census).toEqual({});
+});
+
+test("the result of a child goes with its parent, and not a retention time later", () => {
+  const engine = new TestEngine();
+  const spawn = [{ id: "child", own: ["child/result"], selects: [] }];
+  engine.answer(put("parent", [recv("never")], { spawn }));
+  engine.nowMs += 5000;
+  engine.answer({ kind: "patch", id: "parent", digest: "end", force: true, cancel: ["1"] });
+  expireAll(engine, settings.retentionMs - 5000);
+  expect(engine.census()).toEqual({ s: 1, c: 1, t: 2 });
+  expireAll(engine, 6000);
+  expect(engine.census()).toEqual({});
+});
+
+test.each([1, 2, 3, 4])("every page of a list is the same with and without packing, seed %i", async (seed) => {
+  const random = new Random(seed);
+  // These characters sort before and after the slash, so states and their channels have different orders.
+  const name = () =>
+    Array.from({ length: 1 + random.below(3) }, () => random.pick(["a", "b", "-", "/", "/r"])).join("");
+  const engines = [new TestEngine(), new TestEngine(before)];
+  for (let n = 0; n < 60; n++) {
+    const id = name();
+    const open = put(id, [recv(`${id}/result`)], { own: [`${id}/result`] });
+    const command = random.pick([finished(id), finished(id), open, { kind: "make", chan: id, buffer: 1 } as const]);
+    for (const engine of engines) {
+      engine.nowMs += 1;
+      engine.run(command);
+    }
+  }
+  const [packed, separate] = engines.map(readable) as [Readable, Readable];
+  for (let n = 0; n < 200; n++) {
+    const query = {
+      prefix: random.chance(0.5) ? "" : name(),
+      limit: random.pick([1, 2, 7, 100]),
+      ...(random.chance(0.6) && { cursor: name() + random.pick(["", "/result", "/c"]) }),
+      ...(random.chance(0.2) && { closedBeforeMs: 1_000_030 }),
+    };
+    const pages = await Promise.all([packed, separate].map((store) => listChans(store, query)));
+    const [is, was] = pages.map(({ chans, cursor }) => [cursor, chans.map(({ chan }) => [chan.id, chan.closed])]);
+    expect(is, JSON.stringify(query)).toEqual(was);
+  }
+  const { states } = await listStates(packed, { prefix: "", limit: 100, omitsData: true });
+  expect(states.filter(({ state }) => state.packed !== undefined)).toEqual([]);
+});
