@@ -28,8 +28,30 @@ const program = (globalThis as { process?: Program }).process;
 /** Those of the turn that runs. */
 let active: Escapes | undefined;
 
-/** For each promise that a turn has made, those of that turn. */
-const makers = new WeakMap<object, Escapes>();
+/** A subclass adds its private fields to the object that this constructor is given. */
+class Given {
+  constructor(object: object) {
+    return object;
+  }
+}
+
+/**
+ * Notes the escapes of a turn in each promise that it makes. A private field is as invisible as an entry of a `WeakMap`, and
+ * costs the garbage collector much less.
+ */
+class Made extends Given {
+  readonly #escapes: Escapes;
+
+  constructor(promise: object, escapes: Escapes) {
+    super(promise);
+    this.#escapes = escapes;
+  }
+
+  static escapesOf(promise: unknown): Escapes | undefined {
+    return typeof promise === "object" && promise !== null && #escapes in promise ? promise.#escapes : undefined;
+  }
+}
+
 let isListening = false;
 /** Other runtimes lack the hooks, or have functions that throw. */
 let hasPromiseHooks = true;
@@ -74,7 +96,7 @@ function notePromises(escapes: Escapes): (() => void) | undefined {
   if (!hasPromiseHooks) return undefined;
   try {
     const hooks = program?.getBuiltinModule?.("v8").promiseHooks;
-    return hooks?.onInit((promise) => void makers.set(promise, escapes)) as (() => void) | undefined;
+    return hooks?.onInit((promise) => void new Made(promise, escapes)) as (() => void) | undefined;
   } catch {
     hasPromiseHooks = false;
     return undefined;
@@ -85,8 +107,8 @@ function notePromises(escapes: Escapes): (() => void) | undefined {
 function withLateRejections(real: Emit): Emit {
   return function (name, ...args) {
     const [first, second] = args;
-    if (name === "rejectionHandled" && makers.get(first as object)?.handled(first as object)) return true;
-    const maker = name === "unhandledRejection" ? makers.get(second as object) : undefined;
+    if (name === "rejectionHandled" && Made.escapesOf(first)?.handled(first as object)) return true;
+    const maker = name === "unhandledRejection" ? Made.escapesOf(second) : undefined;
     if (maker === undefined) return real.call(this, name, ...args);
     maker.rejected(second as object, first);
     return true;
