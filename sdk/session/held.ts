@@ -445,7 +445,9 @@ export class Held implements Asker {
     }
     // A put-back may be the cause of the later hand-out. Its answer will tell.
     const isPutBack = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
-    if (!isPutBack) this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
+    // After each wait a run meets its earlier hand-out, which has nothing to abort. An error with its stack is slow to make.
+    if (isPutBack || this.phase.is === "gone") return "later";
+    this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
     return "later";
   }
 

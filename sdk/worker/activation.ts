@@ -378,15 +378,8 @@ class Activation {
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
     if (wantsJournals(run, this.#labels)) await this.#askForJournals();
     const notices = this.#notices.due(keepsLock);
-    const commit = commitOf(run, {
-      ...settingOf(this.#state, this.#holder, this.#runtime),
-      outgoing,
-      keepsLock,
-      notices,
-      labels: this.#labels,
-      bound: run.bound,
-      atEnd: this.#state.AtEnd,
-    });
+    const input = { outgoing, keepsLock, notices, labels: this.#labels, bound: run.bound, atEnd: this.#state.AtEnd };
+    const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#holder, this.#runtime), input));
     for (const warning of commit.skipped ?? []) this.#runtime.warn(warning);
     if (!(await this.#send(commit, keepsLock))) {
       this.#pacer.hurry();
