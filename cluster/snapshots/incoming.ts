@@ -58,8 +58,8 @@ const transferKey = "\0incoming";
 /** The final check reads pages of so many records or bytes: other work waits for one or two milliseconds. */
 const checkMax = 1000;
 const checkBytes = 1024 * 1024;
-/** Records are written when so many bytes have arrived, because each write syncs a value file first. */
-const batchBytes = 4 * 1024 * 1024;
+/** Each write syncs a value file first. So batches double in size up to this one, and a small transfer keeps its progress too. */
+const batchBytesMax = 4 * 1024 * 1024;
 
 interface Transfer {
   readonly id: string;
@@ -70,7 +70,10 @@ interface Transfer {
   /** The records that LevelDB does not have yet, and their size. */
   batch: Batch | undefined;
   bytes: number;
+  writtenBytes: number;
 }
+
+const nothingWritten = { batch: undefined, bytes: 0, writtenBytes: 0 };
 
 export class LevelIncoming implements Incoming {
   readonly #dir: string;
@@ -87,7 +90,7 @@ export class LevelIncoming implements Incoming {
     await this.discard();
     await makeDirectory(this.#dir);
     const values = await ValueFiles.open(this.#dir, []);
-    this.#transfer = { id, db: await openLevel(this.#dir), values, last: "", batch: undefined, bytes: 0 };
+    this.#transfer = { id, db: await openLevel(this.#dir), values, last: "", ...nothingWritten };
     await write(this.#transfer, { sync: true });
     return "";
   }
@@ -103,7 +106,7 @@ export class LevelIncoming implements Incoming {
       batch.put(key, place === undefined ? stored : encodePointer(key, { place, sum: stored.readUInt32LE() }));
       transfer.bytes += key.length + stored.length;
     }
-    if (transfer.bytes < batchBytes) return;
+    if (transfer.bytes < Math.min(transfer.writtenBytes, batchBytesMax)) return;
     // After a failed write, the value file lacks records that it has counted. So the transfer continues from the disk.
     await write(transfer).catch((error: unknown) => this.#release().then(() => Promise.reject(error as Error)));
   }
@@ -168,7 +171,7 @@ export class LevelIncoming implements Incoming {
       const [last = ""] = await db.keys({ gt: transferKey, reverse: true, limit: 1 }).all();
       // This cuts off what was appended after the last batch.
       const values = await ValueFiles.open(this.#dir, found.accounts);
-      this.#transfer = { id, db, values, last, batch: undefined, bytes: 0 };
+      this.#transfer = { id, db, values, last, ...nothingWritten };
       return last;
     } finally {
       if (this.#transfer === undefined) await db.close();
@@ -185,6 +188,7 @@ export class LevelIncoming implements Incoming {
 async function write(transfer: Transfer, options: { readonly sync?: boolean } = {}): Promise<void> {
   const { id, db, values, batch = db.batch() } = transfer;
   transfer.batch = undefined;
+  transfer.writtenBytes += transfer.bytes;
   transfer.bytes = 0;
   await values.sync();
   await batch.put(transferKey, encodeRecord(transferKey, { id, accounts: values.accounts }).bytes).write(options);

@@ -33,6 +33,27 @@ function expireAll(engine: TestEngine, afterMs: number) {
   return engine.run({ kind: "expire", keys: due.map(([key]) => key) });
 }
 
+test("the stored form of a finished run and of its deadline, which cannot change", () => {
+  const engine = new TestEngine();
+  engine.answer(finished("a", { labels: ["x=1"] }));
+  const times = { createdAtMs: 1_000_000, updatedAtMs: 1_000_000 };
+  const retainKey = "e\u00000000000001060000\u00000000000000000002";
+  const listed = ["/cancel", "/result"];
+  const { packed, startId } = engine.view.get(keys.state("a")) as State;
+  expect({ startId, packed }).toEqual({
+    startId: "first",
+    packed: {
+      chans: { "/cancel": {}, "/result": { explicit: true, closed: { value: rawOf("a"), atMs: 1_000_000, by: "a" } } },
+      start: {
+        answer: { kind: "put", created: true, id: "a", status: "done", version: 1, life: 1, ...times },
+        deadlineKey: "e\u00000000000001010000\u00000000000000000003",
+      },
+    },
+  });
+  const removal = { status: "done", ...times, labels: ["x=1"], listed, closed: 1 };
+  expect(engine.deadlines()).toEqual([[retainKey, { kind: "retain", state: "a", removal }]]);
+});
+
 test.each([
   ["small data", 10, { s: 1, t: 1 }],
   ["data that had a record", packedBytesMax - 2, { s: 1, t: 1 }],

@@ -170,6 +170,22 @@ describe("the collector", () => {
     expect(await diskBytes(name)).toBeLessThan(2 * alive + 4 * fileBytes);
   }
 
+  test("moves nothing while retention empties the oldest file, but frees space when a quarter is dead", async () => {
+    const store = await openStore();
+    const names = Array.from({ length: 90 }, (_, n) => `k${n}`);
+    for (const name of names) await write(store, { [name]: Buffer.alloc(3700) });
+    const [oldest, ...others] = await readdir(valuesOf("store"));
+    const before = await diskBytes("store");
+    // A file has nine records.
+    for (const name of names.slice(0, 8)) await write(store, { [name]: undefined });
+    expect([await readdir(valuesOf("store")), await diskBytes("store")]).toEqual([[oldest, ...others], before]);
+    await write(store, { k8: undefined });
+    expect(await readdir(valuesOf("store"))).toEqual(others);
+    for (const name of names.filter((_, n) => n % 9 > 0)) await write(store, { [name]: undefined });
+    expect(await diskBytes("store")).toBeLessThan(before / 4);
+    await store.close();
+  });
+
   test("keeps the files that a view needs until it is closed", async () => {
     const store = await openStore();
     const first = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`k${n}`, Buffer.alloc(4000, n)]));
@@ -247,6 +263,16 @@ describe("damage", () => {
     await expect(read).rejects.toMatchObject({ kind: "corrupt" });
     expect(errors).toHaveLength(1);
     await store.close().catch(() => undefined);
+  });
+
+  test("of a dead record does not fail the check", async () => {
+    const file = await stored();
+    const store = await openStore();
+    await write(store, { k0: undefined });
+    await writeFile(file, (await readFile(file)).fill(0xff, 0, recordStart + 1000));
+    await store.verify();
+    expect(store.get("k1")).toEqual(records["k1"]);
+    await store.close();
   });
 
   test("by a missing or short file is found when the store is opened", async () => {
