@@ -1,9 +1,8 @@
 /**
  * Metrics of the API. Labels have few values (route, method, error code) and never contain IDs.
  */
-import { Counter } from "prom-client";
+import { Counter, Histogram } from "prom-client";
 import type { Registry } from "prom-client";
-import { Histogram } from "../cluster/histogram.js";
 
 export interface ApiMetrics {
   /** Counts and times one answered request. `code` is `ok` or an error code. */
@@ -45,7 +44,7 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
   });
   return {
     observe: ({ route, method, code }, elapsed) => {
-      seconds.observe(elapsed, { route, method });
+      seconds.observe({ route, method }, elapsed);
       answers.inc({ route, method, code });
     },
     answers,

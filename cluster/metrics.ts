@@ -1,7 +1,7 @@
 /**
  * All metrics of the node, with name and help text. They use base units, and labels from closed sets.
  */
-import { Counter, Gauge, Registry, type Metric } from "prom-client";
+import { Counter, Gauge, Histogram, Registry, type Metric } from "prom-client";
 import { keys } from "../select/keys.js";
 import type { Machine } from "../select/machine.js";
 import type { Meta, StatusCounts, ValueCounts } from "../select/types.js";
@@ -10,7 +10,6 @@ import type { ContinuousBackup } from "./backup/continuous.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { DriverMetrics } from "./driver.js";
 import type { Health } from "./health/health.js";
-import { Histogram } from "./histogram.js";
 import { alarmKinds, type AlarmKind } from "./links.js";
 import type { Members } from "./members/members.js";
 import type { RequestMetrics, Requests } from "./requests/requests.js";

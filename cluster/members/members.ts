@@ -5,8 +5,7 @@
  * was removed is final, so it is believed only when the entry is applied.
  */
 import type { Logger } from "pino";
-import type { Counter } from "prom-client";
-import type { Histogram } from "../histogram.js";
+import type { Counter, Histogram } from "prom-client";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { versionIn } from "../../select/version.js";
 import type { Raft } from "../../raft/raft.js";

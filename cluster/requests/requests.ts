@@ -2,8 +2,7 @@
  * The door of this room: everything between a request and its answer. A command goes to the leader and into the log; when its entry
  * is applied here, the client that waits gets the outcome.
  */
-import type { Counter } from "prom-client";
-import type { Histogram } from "../histogram.js";
+import type { Counter, Histogram } from "prom-client";
 import type { Command } from "../../select/command.js";
 import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
