@@ -18,11 +18,15 @@ export interface KnownFolder {
 /** @param folder an absolute path */
 export function knownFolder(folder: string, clusterId: string | undefined, env: Invocation["env"]): KnownFolder {
   const note = JSON.stringify({ Folder: folder, Cluster: clusterId });
-  const file = join(configDirOf(env), "archives", hash("sha256", note).slice(0, 32));
+  const configDir = configDirOf(env);
+  const file = join(configDir, "archives", hash("sha256", note).slice(0, 32));
   return {
     hasArchive: existsSync(file),
     remember() {
       if (existsSync(file)) return;
+      // The user of a service often has a home such as /nonexistent, which must not be made.
+      const home = dirname(dirname(configDir));
+      if (!existsSync(home)) throw new Error(`the folder ${home} does not exist. Set XDG_CONFIG_HOME to one that does`);
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       writeFileSync(file, `${note}\n`);
     },
