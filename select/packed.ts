@@ -16,9 +16,14 @@ const nobody = { count: 0 };
 
 /** The only state in which this channel can be packed: `a/1` for `a/1/result` and for `a/1/~in/paid`. */
 export function packerOfChan(chan: ChanId): StateId | undefined {
-  const reserved = chan.lastIndexOf("/~");
-  const end = reserved < 0 ? chan.lastIndexOf("/") : reserved;
-  return end < 0 ? undefined : chan.slice(0, end);
+  const end = chan.lastIndexOf("/");
+  return packerOfAll(chan) ?? (end < 0 ? undefined : chan.slice(0, end));
+}
+
+/** The state that packs all channels with this prefix, such as `a/1/~in/`. Undefined if several states can. */
+export function packerOfAll(prefix: string): StateId | undefined {
+  const end = prefix.indexOf("/~");
+  return end < 0 ? undefined : prefix.slice(0, end);
 }
 
 /** The state that may hold the record of this key. The engine reads data and history only after their state. */

@@ -5,7 +5,7 @@
  * name are known.
  */
 import { compareKeys, keys } from "../../select/keys.js";
-import { chanIn, packedChan } from "../../select/packed.js";
+import { chanIn, packedChan, packerOfAll } from "../../select/packed.js";
 import type { Chan, State } from "../../select/types.js";
 import type { Store } from "../storage.js";
 
@@ -16,18 +16,25 @@ const stateRoot = keys.state("");
 const nobody = { count: 0 };
 
 /** A page can have more than `limit` records. It has fewer only at the end of the range. */
-export function withPackedChans(store: Pick<Store, "get" | "range">): Pick<Store, "range"> {
-  return { range: (range) => pageOf(store, range) };
+export function withPackedChans(store: Pick<Store, "get" | "range">, prefix: string): Pick<Store, "range"> {
+  return { range: (range) => pageOf(store, range, packerOfAll(prefix)) };
 }
 
-async function pageOf(store: Pick<Store, "get" | "range">, range: Range): Promise<[string, unknown][]> {
+/** @param packer the only state that can hold channels of this range. Workers often list the inboxes of one run */
+async function pageOf(
+  store: Pick<Store, "get" | "range">,
+  range: Range,
+  packer?: string,
+): Promise<[string, unknown][]> {
   const { gte, lt, limit } = range;
   // The states come first. They list their channels, so one that is packed between the two reads is found too.
-  const read = await store.range({ gte: amongStates(gte), lt: amongStates(lt), limit });
+  const read = packer === undefined ? await store.range({ gte: amongStates(gte), lt: amongStates(lt), limit }) : [];
   const states = read.map(([, state]) => state as State);
   const alone = await store.range(range);
   const found = new Map(alone);
-  for (const state of [...statesBefore(store, gte.slice(chanRoot.length)), ...states]) {
+  const earlierIds = packer === undefined ? idsBefore(gte.slice(chanRoot.length)) : [packer];
+  const earlier = earlierIds.flatMap((id) => (store.get(keys.state(id)) as State | undefined) ?? []);
+  for (const state of [...earlier, ...states]) {
     for (const rest of state.listed ?? []) {
       const id = state.id + rest;
       const chan = found.get(keys.chan(id)) ?? packedChan(state, id) ?? chanIn(store, id);
@@ -49,15 +56,11 @@ function amongStates(chanKey: string): string {
   return stateRoot.slice(0, 1) + chanKey.slice(1);
 }
 
-/** The states that sort before `name`, but can hold a channel that does not: `a/1` for the name `a/1/c`. */
-function statesBefore(store: Pick<Store, "get">, name: string): State[] {
-  const states: State[] = [];
-  for (let end = 1; end < name.length; end++) {
-    const state =
-      name.charAt(end) <= "/" ? (store.get(keys.state(name.slice(0, end))) as State | undefined) : undefined;
-    if (state !== undefined) states.push(state);
-  }
-  return states;
+/** The IDs that sort before `name`, but whose states can hold a channel that does not: `a/1` for the name `a/1/c`. */
+function idsBefore(name: string): string[] {
+  const ids: string[] = [];
+  for (let end = 1; end < name.length; end++) if (name.charAt(end) <= "/") ids.push(name.slice(0, end));
+  return ids;
 }
 
 function unused(id: string): Chan {

@@ -98,7 +98,7 @@ export async function listChans(
   const { closedBeforeMs: endMs, limit } = query;
   const isWanted = (chan: Chan) => isUsed(chan) && (endMs === undefined || (chan.closed?.atMs ?? Infinity) < endMs);
   const page = new Page<ChanRecord>(limit);
-  const cursor = await scan(withPackedChans(store), keys.chan(""), query, (value) => {
+  const cursor = await scan(withPackedChans(store, query.prefix), keys.chan(""), query, (value) => {
     const { id } = value as Chan;
     const chan = isWanted(value as Chan) ? chanIn(store, id) : undefined;
     if (chan !== undefined && isWanted(chan)) page.add(withOldest(store, chan));

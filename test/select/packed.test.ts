@@ -129,12 +129,13 @@ test.each([1, 2, 3, 4])("every page of a list is the same with and without packi
   const random = new Random(seed);
   // These characters sort before and after the slash, so states and their channels have different orders.
   const name = () =>
-    Array.from({ length: 1 + random.below(3) }, () => random.pick(["a", "b", "-", "/", "/r"])).join("");
+    Array.from({ length: 1 + random.below(3) }, () => random.pick(["a", "b", "-", "/", "/r", "/~"])).join("");
   const engines = [new TestEngine(), new TestEngine(before)];
   for (let n = 0; n < 60; n++) {
     const id = name();
     const open = put(id, [recv(`${id}/result`)], { own: [`${id}/result`] });
-    const command = random.pick([finished(id), finished(id), open, { kind: "make", chan: id, buffer: 1 } as const]);
+    const withInbox = finished(id, { make: [{ chan: `${id}/~in`, buffer: 1 }], own: [`${id}/~in`], close: [] });
+    const command = random.pick([finished(id), withInbox, open, { kind: "make", chan: id, buffer: 1 } as const]);
     for (const engine of engines) {
       engine.nowMs += 1;
       engine.run(command);
