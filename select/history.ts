@@ -5,12 +5,18 @@
  * page of them moves to a ring of records.
  */
 
+import type { ChanTxn } from "./chan.js";
 import type { Draft } from "./draft.js";
 import type { ChangeKind } from "../protocol/inspection.js";
 import { keys } from "./keys.js";
-import type { Txn } from "./txn.js";
 import type { Result, State } from "./types.js";
 import type { View } from "./view.js";
+
+/** The part of a transaction (txn.ts) that the history uses. */
+interface HistoryTxn extends Omit<ChanTxn, "put"> {
+  readonly index: number;
+  put(key: string, value: object | string): void;
+}
 
 export const changesMax = 100;
 const pageChanges = 8;
@@ -25,7 +31,7 @@ export const plainRequest = "";
 type About = [text?: string | null | undefined, other?: string | null | undefined, chan?: string | null | undefined];
 export type Change = readonly [kind: ChangeKind, atMs: number, index: number, ...about: About];
 
-export function note(txn: Txn, { id, now, removed }: Draft, kind: ChangeKind, ...about: About): void {
+export function note(txn: HistoryTxn, { id, now, removed }: Draft, kind: ChangeKind, ...about: About): void {
   if (!txn.has("history") || now.anonymous || removed) return;
   about[0] &&= about[0].slice(0, textMax);
   const count = (now.history?.count ?? 0) + 1;
@@ -43,7 +49,7 @@ export interface Met {
 }
 
 /** Notes the result of a select, except that of a take. If a value has moved, an effect tells the node. */
-export function noteResult(txn: Txn, draft: Draft, { op, ok, select, chan }: Result, met: Met): void {
+export function noteResult(txn: HistoryTxn, draft: Draft, { op, ok, select, chan }: Result, met: Met): void {
   if (op === "take") return;
   if (op === "time" || op === "default") return note(txn, draft, op, select);
   const { other, sinceMs = txn.nowMs } = met;

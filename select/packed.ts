@@ -73,7 +73,8 @@ export function chanIn(records: Pick<View, "get">, id: ChanId): Chan | undefined
 
 export function withoutParts(state: State): State {
   if (state.packed === undefined) return state;
-  const { packed: _parts, ...plain } = state;
+  const plain = { ...state };
+  delete plain.packed;
   return plain;
 }
 
