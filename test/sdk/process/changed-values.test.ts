@@ -18,7 +18,7 @@ const sources: Readonly<Record<string, (p: ProcessContext) => PromiseLike<unknow
   "a signal": (p) => p.select({ one: p.inbox("cart") }).then(({ value }) => value),
   "a channel": (p) => p.select({ one: recv("carts") }).then(({ value }) => value),
   "a closed channel": (p) => p.select({ one: recv("closed") }).then(({ value }) => value),
-  "a child": (p) => p.call(child, undefined),
+  "a child": (p) => p.call(child, null),
   "a failure": (p) => p.step("pay", decline).then(undefined, (error: Failure) => error.details),
 };
 
@@ -37,7 +37,7 @@ test.each(Object.entries(sources))("the value of %s", async (_, source) => {
   await client.makeChannel("carts", 1);
   await client.send("carts", cart());
   await client.closeChannel("closed", cart());
-  const run = await client.start(order, undefined, { id: "1" });
+  const run = await client.start(order, null, { id: "1" });
   await client.tell(run.id, "cart", cart());
   await cluster.untilQuiescent();
   await cluster.complete(first.stop());

@@ -13,10 +13,12 @@ import { fillStore } from "../../../../tools/bench/full/fill.js";
 import { recordTape, tapeRuns } from "../../../../tools/bench/full/tape.js";
 import type { Run } from "../../../../tools/bench/workflows/workloads.js";
 
+type Start = (programs: Parameters<Run>[0]) => Promise<unknown>;
+
 const id = () => crypto.randomUUID();
 
 /** The records that a run leaves, and the reads of LevelDB and of value files that remove them. */
-const kinds: readonly (readonly [name: string, run: Run, records: number, reads: number, fileReads: number])[] = [
+const kinds: readonly (readonly [name: string, start: Start, records: number, reads: number, fileReads: number])[] = [
   ["one step", (programs) => programs.chain(id(), { seed: 1, count: 1 }), 2, 2, 0],
   ["ten steps", (programs) => programs.chain(id(), { seed: 1, count: 10 }), 2, 2, 0],
   ["a journal", (programs) => programs.chain(id(), { seed: 1, count: 60 }), 63, 63, 0],
@@ -24,7 +26,8 @@ const kinds: readonly (readonly [name: string, run: Run, records: number, reads:
   ["two children", (programs) => programs.fanOut(id(), { seed: 1, count: 2 }), 10, 10, 2],
 ];
 
-test.each(kinds)("a run with %s", async (_, run, ...bounds) => {
+test.each(kinds)("a run with %s", async (_, start, ...bounds) => {
+  const run: Run = async (programs) => void (await start(programs));
   const dir = await mkdtemp(join(tmpdir(), "slct-finished-"));
   onTestFinished(() => rm(dir, { recursive: true }));
   const filled = await fillStore(dir, await recordTape(run, undefined), (runs) => runs >= tapeRuns);
