@@ -39,7 +39,7 @@ export class Packing {
     this.#nowMs = nowMs;
   }
 
-  /** The record as it was before the entry, also if a state holds it. */
+  /** The record as it was before the entry, even if a state holds it. */
   get(key: string): unknown {
     const part = this.#parts?.get(key);
     if (part !== undefined) return part;

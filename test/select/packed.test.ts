@@ -90,7 +90,7 @@ test("an inbox and the pages of the history are packed too, but not an inbox tha
   expect(packed.census()).toEqual({});
 });
 
-test("a repeated start gets its first response for the same time, also after its run was deleted", () => {
+test("a repeated start gets its first response for the same time, even if its run was deleted", () => {
   for (const isDeleted of [false, true]) {
     const engine = new TestEngine();
     const first = engine.answer(finished("a"));

@@ -123,7 +123,7 @@ test("a request that offers another protocol is served by HTTP", async () => {
   expect(response.resume().statusCode).toBe(200);
 });
 
-test("a client asks a server without upgrades once, and goes on by HTTP", async () => {
+test("a client asks a server without upgrades once, and continues with HTTP", async () => {
   const paths: unknown[] = [];
   const server = createServer((req, res) => {
     paths.push(req.url);
