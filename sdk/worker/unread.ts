@@ -8,8 +8,12 @@ import { inboxName, inboxPrefix, isInboxOf } from "../../protocol/names.js";
 import type { Subject } from "./logger.js";
 import type { Reports } from "./reports.js";
 
-/** A look costs a request. So many a second are spent on runs of workflows that are not known to get signals. */
+/**
+ * A look costs a request, which is as much as a step. So the worker samples the runs of workflows that are not known to get
+ * signals: it looks at so many of them in each period.
+ */
 const looksMax = 20;
+const periodMs = 10_000;
 /** Those runs do not keep their slot for it. */
 const laterMs = 100;
 const answerMsMax = 2000;
@@ -29,7 +33,7 @@ export class Unread {
   readonly #reports: Reports;
   /** Workflows whose runs get signals. */
   readonly #signalled = new Set<string>();
-  #second = { sinceMs: -Infinity, looks: 0 };
+  #period = { sinceMs: -Infinity, looks: 0 };
 
   constructor(clock: Clock, reports: Reports) {
     this.#clock = clock;
@@ -42,8 +46,8 @@ export class Unread {
     if (ended.hasInbox) this.#signalled.add(process);
     if (this.#signalled.has(process)) return this.#look(ended, client);
     const nowMs = this.#clock.now();
-    if (nowMs >= this.#second.sinceMs + 1000) this.#second = { sinceMs: nowMs, looks: 0 };
-    if (++this.#second.looks <= looksMax) this.#clock.after(laterMs, () => void this.#look(ended, client));
+    if (nowMs >= this.#period.sinceMs + periodMs) this.#period = { sinceMs: nowMs, looks: 0 };
+    if (++this.#period.looks <= looksMax) this.#clock.after(laterMs, () => void this.#look(ended, client));
   }
 
   async #look({ subject, received, names }: Ended, client: Client | undefined): Promise<void> {
