@@ -153,7 +153,7 @@ export async function selectIn<C extends Cases>(
     for (const [tag, one] of own) {
       const end = (read: () => Settled<unknown>) => {
         ended.add(tag);
-        if (isLateCase(run, open, { op: operations.get(one) ?? "", is: one.label })) return;
+        if (isLateCase(run, open, { op: operationOf(one), is: one.label })) return;
         first ??= { tag, read };
         // Unless the service has chosen another case.
         if (interruptForCase(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
@@ -243,8 +243,10 @@ function isRunning(one: Case<unknown>): one is Running<unknown> {
   return "~abort" in one;
 }
 
-/** The operations of the steps and threads that are cases. */
-const operations = new WeakMap<object, string>();
+/** The operation of a case that {@link running} has made. */
+function operationOf(one: object): string {
+  return (one as { readonly "~op"?: string })["~op"] ?? "";
+}
 
 /** Makes a case of a step or a thread. */
 export function running<T, P extends PromiseLike<T>>(
@@ -252,11 +254,10 @@ export function running<T, P extends PromiseLike<T>>(
   { op, is: label }: Pick<Open, "op" | "is">,
   abort: () => void,
 ): P & Running<T> {
-  operations.set(one, op);
   const refuse = () => {
     throw new SlctError("bad_request", `${label}: only p.select takes steps and threads`);
   };
-  return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort });
+  return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort, "~op": op });
 }
 
 /** Refuses to send with an asynchronous schema: awaiting it would not be repeated by a replay. */

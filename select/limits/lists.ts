@@ -49,6 +49,12 @@ export function lastRow(txn: Txn, list: List, pool: PoolId): Row | undefined {
   return rowOf(prefix, txn.rows.before(`${prefix}~`));
 }
 
+/** Whether any take, at any pool, has passed one limit and waits at a later one. */
+export function hasAnyClaim(txn: Txn): boolean {
+  const prefix = keys.row("claims\0");
+  return txn.rows.after(prefix)?.startsWith(prefix) ?? false;
+}
+
 /** Up to `max` rows whose keys have this beginning, from one end of their list. */
 export function someRows(txn: Txn, prefix: string, from: "first" | "last", max: number): Row[] {
   const rows: Row[] = [];

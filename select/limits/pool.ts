@@ -3,6 +3,7 @@
  *
  * A draft has the value of its limit. So open one only when no part of the entry can change a limit any more.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { dataOf } from "../data.js";
 import { peekState, stateExists, type DraftTxn } from "../draft.js";
 import { gateOf, limitIn } from "../gates/stored.js";
@@ -33,11 +34,17 @@ export interface PoolTxn extends DraftTxn, TimerTxn {
 }
 
 const empty: Pool = {
-  ...{ used: 0, waiting: 0, waitingWeight: 0, replacing: 0, members: 0 },
-  ...{ starts: [], burst: [], restsUntilMs: 0, isWeighed: false, holders: [] },
+  used: 0,
+  waiting: 0,
+  waitingWeight: 0,
+  replacing: 0,
+  members: 0,
+  starts: [],
+  burst: [],
+  restsUntilMs: 0,
+  isWeighed: false,
+  holders: [],
 };
-
-const absent = { fallback: undefined, restSeq: undefined, impatientUntilMs: undefined, deadlineKey: undefined };
 
 /** For reading. */
 export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
@@ -49,7 +56,27 @@ export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   const limit = state?.limit ?? (isConverting && state && limitIn(name, dataOf(txn, state)));
   const gate = isConverting && gateOf({ limit: name, key });
   const isGated = gate !== undefined && stateExists(txn, gate);
-  const pool = { ...absent, ...record, id, limit, isGated, changed: false };
+  // Spreading the record would take as long as all the rest of a take.
+  const pool: PoolDraft = {
+    id,
+    limit,
+    isGated,
+    changed: false,
+    used: record.used,
+    waiting: record.waiting,
+    waitingWeight: record.waitingWeight,
+    replacing: record.replacing,
+    members: record.members,
+    starts: record.starts,
+    burst: record.burst,
+    restsUntilMs: record.restsUntilMs,
+    isWeighed: record.isWeighed,
+    holders: record.holders,
+    fallback: record.fallback,
+    restSeq: record.restSeq,
+    impatientUntilMs: record.impatientUntilMs,
+    deadlineKey: record.deadlineKey,
+  };
   if ((pool.restSeq ?? 0) < (state?.restsEndedSeq ?? 0)) pool.restsUntilMs = 0;
   txn.limits.pools.set(id, pool);
   return pool;
@@ -144,11 +171,20 @@ function setDeadline(txn: PoolTxn, pool: PoolDraft, dueMs: number): void {
 /** Leaves out absent properties: equal pools must have equal bytes on all replicas. */
 function recordOf(pool: PoolDraft): Pool {
   const { used, waiting, waitingWeight, replacing, members, starts, burst, restsUntilMs, isWeighed, holders } = pool;
-  return {
-    ...{ used, waiting, waitingWeight, replacing, members, starts, burst, restsUntilMs, isWeighed, holders },
-    ...(pool.fallback && { fallback: pool.fallback }),
-    ...(pool.restSeq !== undefined && { restSeq: pool.restSeq }),
-    ...(pool.impatientUntilMs !== undefined && { impatientUntilMs: pool.impatientUntilMs }),
-    ...(pool.deadlineKey !== undefined && { deadlineKey: pool.deadlineKey }),
-  };
+  return present({
+    used,
+    waiting,
+    waitingWeight,
+    replacing,
+    members,
+    starts,
+    burst,
+    restsUntilMs,
+    isWeighed,
+    holders,
+    fallback: pool.fallback,
+    restSeq: pool.restSeq,
+    impatientUntilMs: pool.impatientUntilMs,
+    deadlineKey: pool.deadlineKey,
+  });
 }

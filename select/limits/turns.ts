@@ -9,7 +9,7 @@ import { keys } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { Need, StateId } from "../types.js";
 import { firstInLane, firstRow, firstsOfLanes, laneKey, laneOf, lastInLane, listKey, someRows } from "./lists.js";
-import type { LaneRow, Row } from "./lists.js";
+import { hasAnyClaim, type LaneRow, type Row } from "./lists.js";
 import { isShared, poolId, type PoolId, type Ticket } from "./types.js";
 
 export function ticketOf(txn: Txn, { seq }: Row): Ticket {
@@ -86,6 +86,8 @@ function dueMsOf(txn: Txn, row: LaneRow): number {
 
 /** The shared pools at which takes have claims while they wait here behind a run that no worker has seen. */
 export function poolsOfStalled(txn: Txn, pool: PoolId): PoolId[] {
+  // Most takes need one limit, and then no ticket has to be read.
+  if (!hasAnyClaim(txn)) return [];
   const unseen = [...firstsOfLanes(txn, "turns", pool), ...firstsOfLanes(txn, "offers", pool)];
   const lists = unseen.map(({ lane }) => (isShared(pool) ? laneKey("lanes", pool, lane) : listKey("queue", pool)));
   const tickets = lists.flatMap((list) => someRows(txn, list, "first", claimsMax)).map((row) => ticketOf(txn, row));
