@@ -15,8 +15,9 @@ export function thaw(engine: Engine): void {
   frozen.delete(engine);
 }
 
-/** Lets a frozen engine run during `work`. */
+/** Lets an engine run during `work`, and freezes it again if it was frozen. */
 export function whileThawed<T>(engine: Engine, work: () => Promise<T>): Promise<T> {
+  if (!frozen.has(engine)) return work();
   thaw(engine);
   return work().finally(() => freeze(engine));
 }

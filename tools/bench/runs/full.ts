@@ -163,8 +163,9 @@ async function restart(setup: Setup, nodes: Nodes): Promise<void> {
 async function newMember(setup: Setup, nodes: Nodes): Promise<void> {
   const { cluster, clock } = nodes;
   const seconds = await secondsOf(() => cluster.addMember(readyMsMax));
+  // A list in the order of IDs would scan the records while the index is being built.
   const canSearch = async () =>
-    (await fetch(`${cluster.apis.at(-1)}/state?limit=1&status=done`)).status !== 503 || undefined;
+    (await fetch(`${cluster.apis.at(-1)}/state?limit=1&order=newest`)).status !== 503 || undefined;
   setup.found("join", { seconds, searchSeconds: await secondsOf(() => poll(canSearch, readyMsMax)) });
   if (!isChosen("member", setup.options.only)) return;
   const isVoter = async () => Math.min(...(await cluster.metrics("slct_raft_voters"))) === 2 || undefined;

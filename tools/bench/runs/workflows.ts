@@ -1,6 +1,7 @@
 /**
  * Measures the same workflows on slct and its peers. A machine changes its speed within minutes, so the engines take turns in
- * short rounds, and all others are frozen meanwhile.
+ * short rounds. With one node, all others are frozen meanwhile. Clusters only stay idle, because the members of a frozen
+ * cluster of Restate take each other for dead, and need seconds to recover.
  */
 import { join } from "node:path";
 import type { Found, Values } from "../figures.js";
@@ -33,7 +34,7 @@ export async function workflows(dir: string, options: BenchOptions, found: Found
         const engine = await open();
         engines.set(name, engine);
         await warmUp(engine, rows, options);
-        freeze(engine);
+        if (nodes === 1) freeze(engine);
       }
       for (const row of rows) {
         const rounds = await inTurns(engines, row, { ...options, dir });
