@@ -18,7 +18,12 @@ export default tseslint.config(
     },
   },
   {
-    files: ["{protocol,raft,select}/**/*.ts", "sdk/{interpreter,limits,session}/**/*.ts"],
+    files: [
+      "{protocol,raft,select}/**/*.ts",
+      "runs/{format,views,rules}/**/*.ts",
+      "cluster/inspect/**/*.ts",
+      "sdk/{interpreter,limits,session}/**/*.ts",
+    ],
     rules: {
       "no-restricted-globals": [
         "error",

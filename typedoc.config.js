@@ -1,6 +1,6 @@
 import { OptionDefaults } from "typedoc";
 
-/** They are for /openapi.json: scripts/answer-schemas.ts. */
+/** They are for /openapi.json: tools/reference/response-schemas.ts. */
 const schemaTags = ["@format", "@jsonType", "@jsonAnyOf", "@jsonFirst"];
 
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
@@ -14,7 +14,7 @@ export default {
     "sdk/ai/chat.ts",
     "sdk/schedules.ts",
     "src/embedded/embed.ts",
-    "testkit/testing.ts",
+    "src/testing/testing.ts",
     "sdk/eslint.ts",
   ],
   readme: "none",
@@ -31,21 +31,21 @@ export default {
     "sdk/library/schedules/scheduler.ts:Handlers",
     "sdk/ai/options.ts:settingNames",
     "sdk/ai/options.ts:StreamTextOptions",
-    "src/options.ts:OptionName",
-    "src/options.ts:Values",
+    "src/node/options.ts:OptionName",
+    "src/node/options.ts:Values",
     "src/embedded/settings.ts:managed",
     "sdk/client/handles.ts:ProcessOnly",
-    "sdk/client/processes.ts:ProcessCalls",
-    "sdk/process/context.ts:CheckedDuration",
-    "sdk/process/context.ts:MissingInput",
+    "sdk/client/workflows.ts:ProcessCalls",
+    "sdk/workflow/context.ts:CheckedDuration",
+    "sdk/workflow/context.ts:MissingInput",
     "protocol/definitions.ts:Stop",
-    "protocol/run.ts:Epoch",
-    "protocol/run.ts:Moment",
-    "protocol/run.ts:Returning",
-    "protocol/run.ts:Late",
-    "protocol/run.ts:HostedCall",
-    "protocol/run.ts:Path",
-    "protocol/run.ts:Received",
+    "runs/format/run.ts:Epoch",
+    "runs/format/run.ts:Moment",
+    "runs/format/run.ts:Returning",
+    "runs/format/run.ts:Late",
+    "runs/format/run.ts:HostedCall",
+    "runs/format/run.ts:Path",
+    "runs/format/run.ts:Received",
     "protocol/runs.ts:runStatuses",
   ],
   out: "dist/reference",

@@ -8,7 +8,7 @@ const resolve = {
   alias: [
     { find: /^slct\/(client|sdk|otel|ai|ai\/chat|schedules)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` },
     { find: "slct/embedded", replacement: `${import.meta.dirname}/src/embedded/embed.ts` },
-    { find: "slct/testing", replacement: `${import.meta.dirname}/testkit/testing.ts` },
+    { find: "slct/testing", replacement: `${import.meta.dirname}/src/testing/testing.ts` },
   ],
 };
 

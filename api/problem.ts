@@ -4,10 +4,10 @@
 import { SlctError, type ErrorCode } from "../protocol/errors.js";
 import type { Refusal } from "../select/outcome.js";
 import type { Result } from "../select/types.js";
-import type { ProblemOut } from "../protocol/answers.js";
+import type { ProblemOut } from "../protocol/responses.js";
 import { problems } from "./error-table.js";
 import { joinChunks } from "./wire/json-writer.js";
-import { resultChunks } from "./wire/answers.js";
+import { resultChunks } from "./wire/responses.js";
 
 /** Detail of an error that holds a {@link Result} of the engine, not JSON. */
 const resultMember = "Result";

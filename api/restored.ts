@@ -7,7 +7,7 @@
  */
 import type { Restore } from "../select/restore.js";
 import type { HandOut } from "../select/outcome.js";
-import { isWorkflowRun } from "../select/run-state.js";
+import { isWorkflowRun } from "../select/states/run-state.js";
 
 /** A number with the size of a time has 12 bits for a fraction. */
 const fractions = 4096;

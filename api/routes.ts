@@ -1,7 +1,7 @@
 /**
  * All routes of the API, in the order in which they are tried. Their descriptions: openapi/routes.ts.
  */
-import { actions } from "../runs/bulk.js";
+import { actions } from "../runs/requests/bulk.js";
 import { readBackup } from "./handlers/backup.js";
 import { runLines } from "./handlers/batch-lines.js";
 import { runBatch } from "./handlers/batch.js";
@@ -38,7 +38,7 @@ import type { InnerRoutes } from "./inner.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
 import { routeDocs } from "./openapi/routes.js";
-import { withService } from "./run-service.js";
+import { withService } from "./runs/state-api.js";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 

@@ -1,7 +1,7 @@
 /**
  * The HTTP server of a node: finds the handler of a request, and turns errors into answers. Start reading here.
  *
- * Timeouts and refusals before a request has a handler: http.ts.
+ * Timeouts and refusals before a request has a handler: http/http-server.ts.
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import express from "express";
@@ -14,16 +14,16 @@ import { Access, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";
 import { consoleFiles } from "./handlers/console.js";
-import { Drain } from "./drain.js";
+import { Drain } from "./http/drain.js";
 import { apiFor, sendReply, warnIgnored, withBuffer } from "./exchange.js";
 import type { Api, Handler, Reply } from "./exchange.js";
-import { defaultHttpOptions, hardenedServer, sendError } from "./http.js";
-import { Load } from "./load.js";
-import type { Certificate, HttpOptions } from "./http.js";
+import { defaultHttpOptions, hardenedServer, sendError } from "./http/http-server.js";
+import { Load } from "./http/load.js";
+import type { Certificate, HttpOptions } from "./http/http-server.js";
 import { audit, report } from "./log.js";
 import { defaultMemoryLimits, Memory, type MemoryLimits } from "./memory/memory.js";
 import { createApiMetrics } from "./metrics.js";
-import { PageGuard } from "./page-guard.js";
+import { PageGuard } from "./access/page-guard.js";
 import { HttpRefusal } from "./problem.js";
 import { parseQuery } from "./wire/query.js";
 import { parametersOf, routes, whenUpgraded } from "./routes.js";
@@ -31,8 +31,8 @@ import type { Method, Route } from "./routes.js";
 import type { ApiLimits } from "./rules.js";
 import { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
-import { defaultTransferLimits, Transfers, type TransferLimits } from "./transfers.js";
-import { Upgraded, type UpgradeOptions } from "./upgraded.js";
+import { defaultTransferLimits, Transfers, type TransferLimits } from "./http/transfers.js";
+import { Upgraded, type UpgradeOptions } from "./http/upgraded.js";
 
 export interface ApiOptions {
   readonly clusterId?: string | undefined;

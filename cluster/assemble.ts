@@ -25,7 +25,7 @@ import { Refusals } from "./disk/refusals.js";
 import type { Environment } from "./environment.js";
 import type { FileStatus } from "./health/file-alarms.js";
 import { Health, type Upkeep } from "./health/health.js";
-import type { Host } from "./host.js";
+import type { Host } from "./replica-context.js";
 import type { Peers } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
 import { firstConfiguration, readConfiguration } from "./members/configuration.js";

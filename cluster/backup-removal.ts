@@ -4,7 +4,7 @@
  * A stopped cluster cannot be told from a dead one. It uploads a new backup when it returns, but its values would be lost.
  * So they go only if a restored cluster has taken its place, and each one stays as long as another backup needs it.
  */
-import type { ObjectStore } from "../objects/store.js";
+import type { ObjectStore } from "./object-store/store.js";
 import type { Key } from "../protocol/large-values.js";
 import { keys } from "../select/keys.js";
 import type { Meta, Settings } from "../select/types.js";

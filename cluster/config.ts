@@ -1,5 +1,5 @@
 /**
- * The configuration of a node. src/config.ts parses and checks it.
+ * The configuration of a node. src/node/config.ts parses and checks it.
  */
 import type { NodeId, Address, RaftOptions } from "../raft/types.js";
 import type { Settings } from "../select/types.js";

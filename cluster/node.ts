@@ -1,13 +1,13 @@
 /**
  * A node as `api/` sees it: commands go in, answers come out. Production: restarting-node.ts.
  */
-import type { Download, Upload } from "../objects/store.js";
+import type { Download, Upload } from "./object-store/store.js";
 import type { Key, SweepOut } from "../protocol/large-values.js";
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
 import type { QueuesOut, WorkersOut, RunProblemOut } from "../protocol/runs.js";
-import type { Pulse } from "../protocol/pulse.js";
+import type { Pulse } from "../protocol/worker-heartbeat.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";

@@ -18,7 +18,7 @@ import type { NodeConfig } from "./config.js";
 import { Driver, type DriverHost } from "./driver.js";
 import { systemEnvironment, type Cancel, type Environment } from "./environment.js";
 import type { Health } from "./health/health.js";
-import type { Host } from "./host.js";
+import type { Host } from "./replica-context.js";
 import { closedLinks, type Ban, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
 import { absentStores, storedSettings } from "./members/protection.js";

@@ -9,7 +9,7 @@ import { firstVersion, has, newestVersion, type Feature } from "../protocol/froz
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";
-import type { Pulse } from "../protocol/pulse.js";
+import type { Pulse } from "../protocol/worker-heartbeat.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";
 import type { Meta, Ref } from "../select/types.js";

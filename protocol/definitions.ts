@@ -2,7 +2,7 @@
  * What the cluster knows of a workflow or an activity: its timeout, its priority and its limits. Workers declare it, and a start
  * without code reads it. All definitions of one type are in one state.
  */
-import type { Json } from "./answers.js";
+import type { Json } from "./responses.js";
 import { isOpaque } from "./large-values.js";
 import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
 import { countMax, parseBound } from "./limits.js";
@@ -92,7 +92,7 @@ export interface StoredDefinitions {
   readonly declarers?: readonly Declarers[] | undefined;
 }
 
-/** The workers that have declared the limits of one definition: see runs/declarers.ts. */
+/** The workers that have declared the limits of one definition: see runs/requests/declarers.ts. */
 export interface Declarers extends DefinitionName {
   /** Fingerprints of the limits that it has had before. */
   readonly replaced: readonly string[];

@@ -1,10 +1,10 @@
 /**
  * Single values that a codec has written, as JSON has them. The manual is docs/api/values.md.
  *
- * An envelope (run.ts) hides a whole record. These forms hide only the user's part, so nodes and hosts can still work with the run
+ * An envelope (runs/format/run.ts) hides a whole record. These forms hide only the user's part, so nodes and hosts can still work with the run
  * or the message around it.
  */
-import type { Json } from "./answers.js";
+import type { Json } from "./responses.js";
 
 /**
  * No store has this key. Programs of 0.4.0 take an encoded value for the reference of a large value, and fail to download that. So

@@ -3,7 +3,7 @@
  *
  * It copies the text, but writes 0 for each value that is not on the way to one of the fields. So lists keep their lengths.
  */
-import type { Json } from "./answers.js";
+import type { Json } from "./responses.js";
 
 /** Bytes of the copy. */
 const keptMax = 4 * 1024 * 1024;

@@ -1,9 +1,9 @@
 /**
  * The answers of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
  *
- * Their schemas are generated from these types: api/contract.ts.
+ * Their schemas are generated from these types: api/schemas/contract.ts.
  */
-import type { BoundOut, LimitTraitOut, Status } from "./answers.js";
+import type { BoundOut, LimitTraitOut, Status } from "./responses.js";
 import type { RunProblemOut } from "./runs.js";
 
 /** A state, a plain request, or a state that the token may not read. */

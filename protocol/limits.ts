@@ -5,7 +5,7 @@
  * enforce it up to cluster version 2.
  * The names that the engine uses are in frozen/limits.ts. The design: docs/decisions/039-admission.md.
  */
-import type { BoundOut, LimitTraitOut } from "./answers.js";
+import type { BoundOut, LimitTraitOut } from "./responses.js";
 import { parseDuration } from "./duration.js";
 import { keyPart, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
 

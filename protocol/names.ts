@@ -7,9 +7,9 @@
  * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. The names that the engine builds or takes
  * apart are in frozen/names.ts.
  */
+import type { RunningData } from "../runs/format/run.js";
 import { fingerprint, longFingerprint } from "./frozen/fingerprint.js";
 import { cancelChannel, namespaceOf, partOf, resultChannel } from "./frozen/names.js";
-import type { RunningData } from "./run.js";
 
 const encoder = new TextEncoder();
 
@@ -71,7 +71,7 @@ export function endChannel(id: string): string {
   return `${id}/~end`;
 }
 
-/** It is closed with the record of the repairs of the run: repair.ts. */
+/** It is closed with the record of the repairs of the run: runs/format/repair.ts. */
 export function repairsChannel(id: string): string {
   return `${id}/~repairs`;
 }

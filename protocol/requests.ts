@@ -1,5 +1,5 @@
 /**
- * Request bodies, as types. api/bodies.ts has their schemas, and test/api/types.test.ts checks that both say the same.
+ * Request bodies, as types. api/schemas/bodies.ts has their schemas, and test/api/types.test.ts checks that both say the same.
  *
  * They are written out because users of the SDK read them, and compile them. `null` means the same as a missing member.
  * JSON of users is `unknown` here: the service keeps its text and does not look inside.

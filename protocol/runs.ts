@@ -1,8 +1,8 @@
 /**
  * The bodies and answers of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have their
- * namespace. The schemas of the answers are generated from these types: api/contract.ts.
+ * namespace. The schemas of the answers are generated from these types: api/schemas/contract.ts.
  */
-import type { Json } from "./answers.js";
+import type { Json } from "./responses.js";
 import type { LimitKind } from "./frozen/limits.js";
 import type { CallbackBody } from "./requests.js";
 

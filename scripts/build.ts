@@ -11,20 +11,7 @@ import { parseArgs, promisify } from "node:util";
 import { build, type BuildOptions, type Plugin } from "esbuild";
 
 const root = join(import.meta.dirname, "..");
-const product = [
-  "api",
-  "cluster",
-  "objects",
-  "protocol",
-  "raft",
-  "runs",
-  "sdk",
-  "select",
-  "src",
-  "testkit",
-  "examples",
-  "scripts",
-];
+const product = ["api", "cluster", "protocol", "raft", "runs", "sdk", "select", "src", "examples", "scripts"];
 const { values: flags } = parseArgs({ options: { declarations: { type: "boolean" }, tools: { type: "boolean" } } });
 
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
@@ -35,9 +22,9 @@ const define = { "import.meta.url": "undefined" };
 const modules = { format: "esm", outdir: "dist", sourcemap: true } as const;
 
 /** It is bundled with its 400 modules, because loading them one by one takes a third of the start of a node. */
-const nodeProgram = "src/program.ts";
+const nodeProgram = "src/node/program.ts";
 /** The bundle shares the state of these with src/main.ts and the chaos tool. */
-const unbundled = ["src/signals.js", "cluster/failpoint.js"];
+const unbundled = ["src/node/signals.js", "cluster/failpoint.js"];
 
 const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
@@ -51,8 +38,21 @@ await Promise.all([
   sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define })),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
+forwardReleasedPaths();
 // npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
 chmodSync(join(root, "dist/src/main.js"), 0o755);
+
+/** Up to 0.4.0, `slct/testing` was at this path. A setting such as Jest's `moduleNameMapper` can name it. */
+function forwardReleasedPaths(): void {
+  const target = JSON.stringify("../src/testing/testing.js");
+  const texts = {
+    "dist/testkit/testing.js": `export * from ${target};\n`,
+    "dist/testkit/testing.d.ts": `export * from ${target};\n`,
+    "commonjs/testkit/testing.js": `module.exports = require(${target});\n`,
+    "commonjs/testkit/testing.d.ts": `export * from ${target};\n`,
+  };
+  for (const [path, text] of Object.entries(texts)) writeIfChanged(join(root, path), Buffer.from(text));
+}
 
 /** Paths from the root, with `/`. */
 function filesIn(folder: string): string[] {
@@ -68,7 +68,7 @@ function sourcesIn(folder: string): string[] {
 /** The SDK and all that it imports, which includes the engine for `slct/testing`. */
 async function sdkSources(): Promise<string[]> {
   const modules = sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk");
-  const entryPoints = [...modules, "sdk/ai/chat.ts", "src/embedded/embed.ts", "testkit/testing.ts"];
+  const entryPoints = [...modules, "sdk/ai/chat.ts", "src/embedded/embed.ts", "src/testing/testing.ts"];
   const { metafile } = await build({
     ...{ absWorkingDir: root, entryPoints, outdir: "dist", platform: "node", format: "esm", packages: "external" },
     ...{ bundle: true, splitting: true, metafile: true, write: false },
@@ -76,17 +76,19 @@ async function sdkSources(): Promise<string[]> {
   return Object.keys(metafile.inputs);
 }
 
-/** Writes only the files that have changed, because a cluster or a test may be loading them. */
 async function transpile(entryPoints: string[], options: BuildOptions): Promise<void> {
   const { outputFiles } = await build({
     ...options,
     ...{ absWorkingDir: root, entryPoints, outbase: ".", platform: "node", target: "node20", write: false },
   });
-  for (const { path, contents } of outputFiles) {
-    if (existsSync(path) && readFileSync(path).equals(contents)) continue;
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, contents);
-  }
+  for (const { path, contents } of outputFiles) writeIfChanged(path, contents);
+}
+
+/** Leaves an unchanged file alone, because a cluster or a test may be loading it. */
+function writeIfChanged(path: string, contents: Uint8Array): void {
+  if (existsSync(path) && readFileSync(path).equals(contents)) return;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, contents);
 }
 
 /** Lets the modules of the bundle find files as if each were at its own place in dist/. */

@@ -41,9 +41,9 @@ writeFileSync(join(application, "package.json"), JSON.stringify(manifest(whole),
 const options = ["--ignore-scripts", "--silent", "--pack-destination", packages];
 execFileSync("npm", ["pack", projectDir, application, ...options], { stdio: "inherit" });
 
-/** Schedules need `croner`, and the host needs `ajv`. */
+/** Schedules need `croner`. */
 function needsNoPackage(path: string): boolean {
-  return !/schedules|sdk[\\/]host/.test(relative(projectDir, path));
+  return !relative(projectDir, path).includes("schedules");
 }
 
 function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {

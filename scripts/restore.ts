@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { readContents } from "../cluster/backup-contents.js";
 import { checkUnused } from "../cluster/snapshots/restore.js";
-import { options } from "../src/options.js";
+import { options } from "../src/node/options.js";
 import { sourcesOfFile } from "../src/cli/backup-values.js";
 import { described, restoreWithValues } from "../src/cli/backups.js";
 import { createCluster, type ClusterFile, type Wanted } from "../src/cli/local/cluster-file.js";

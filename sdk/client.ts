@@ -12,7 +12,7 @@ import { handleCalls, type HandleCalls } from "./client/handles.js";
 import type { ClientInterceptor } from "./values/intercept.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
-import { processCalls, type ProcessCalls } from "./client/processes.js";
+import { processCalls, type ProcessCalls } from "./client/workflows.js";
 import { randomHex, Requester } from "./client/request.js";
 import { largeValueCalls, valueStoreOver, type LargeValueCalls } from "./client/large-values.js";
 import { limitCalls, type LimitCalls } from "./client/limits.js";
@@ -48,8 +48,8 @@ export { durationMs } from "./client/duration.js";
 export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
-export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../protocol/run.js";
-export type { MapNote, Notes, Outcome, ProcessHeaders, Stored, Try, WrittenError } from "../protocol/run.js";
+export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../runs/format/run.js";
+export type { MapNote, Notes, Outcome, ProcessHeaders, Stored, Try, WrittenError } from "../runs/format/run.js";
 export type { EventsOptions, ListEventsOptions } from "./client/events.js";
 export { isHandedOut } from "./client/states.js";
 export type {
@@ -64,11 +64,11 @@ export type {
   WholeState,
 } from "./client/states.js";
 export type { ProcessRef } from "./values/reference.js";
-export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/processes.js";
+export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/workflows.js";
 export type { LimitValues } from "./client/limits.js";
 export type { LimitKind } from "../protocol/frozen/limits.js";
 export type { DeclaredRule, LimitOut } from "../protocol/limits.js";
-export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/answers.js";
+export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/responses.js";
 export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.js";
 export type { LimitUseOut } from "../protocol/inspection.js";
 export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/requests.js";
@@ -117,7 +117,7 @@ export type {
 } from "../protocol/runs.js";
 export type { RunOptions, Started } from "./values/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
-export { supersedes, type Provenance } from "../protocol/streams.js";
+export { supersedes, type Provenance } from "../runs/format/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
 export type { Fetch } from "./client/exchange.js";
 export type { RetryOptions, TransportOptions } from "./client/transport.js";
@@ -162,7 +162,7 @@ export type {
   StateOut,
   StatesOut,
   Status,
-} from "../protocol/answers.js";
+} from "../protocol/responses.js";
 export type {
   ChangeKind,
   ChangeOut,

@@ -2,7 +2,7 @@
  * `slct/eslint`: a rule that finds variables of a process whose changes a crash would lose.
  */
 import type { ScopeManager } from "eslint-scope";
-import { lostChanges, type LostChange } from "./process/lost-changes.js";
+import { lostChanges, type LostChange } from "./workflow/lost-changes.js";
 
 interface RuleContext {
   readonly sourceCode: { readonly scopeManager: ScopeManager };

@@ -17,11 +17,11 @@ import {
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
 import { writeError } from "./values/errors.js";
 import type { Hook } from "./values/intercept.js";
-import type { ProcessHeaders } from "../protocol/run.js";
-import { isOutcome } from "./process/thrown.js";
-import { unwatched } from "./process/guard.js";
-import type { OwnContext } from "./process/instance.js";
-import type { Interceptor, StepCall } from "./process/interceptor.js";
+import type { ProcessHeaders } from "../runs/format/run.js";
+import { isOutcome } from "./workflow/thrown.js";
+import { unwatched } from "./workflow/guard.js";
+import type { OwnContext } from "./workflow/instance.js";
+import type { Interceptor, StepCall } from "./workflow/interceptor.js";
 
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */
 const untraced = ROOT_CONTEXT.setValue(createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING"), true);

@@ -3,15 +3,15 @@
  *
  * This is the client's half. The worker's half is in schedules/scheduler.ts.
  */
-import type { StateOut, Status } from "../protocol/answers.js";
-import { queuedName } from "../protocol/internal.js";
+import type { StateOut, Status } from "../protocol/responses.js";
+import { queuedName } from "../runs/format/internal.js";
 import { scheduleName } from "../protocol/names.js";
-import { timeInKey } from "../protocol/schedule-keys.js";
-import { isEnvelope } from "../protocol/run.js";
+import { timeInKey } from "../runs/format/schedule-keys.js";
+import { isEnvelope } from "../runs/format/run.js";
 import type { Client } from "./client.js";
 import { accessOf } from "./client/access.js";
 import { decode } from "./values/codec.js";
-import type { OwnContext } from "./process/instance.js";
+import type { OwnContext } from "./workflow/instance.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";

@@ -6,7 +6,7 @@ export { encrypted, packed } from "./values/codec.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export { external } from "./values/start.js";
 export type { Channel, ChannelLike, Codec, Json, Need, Place, Selected, StandardSchema, Taken } from "./client.js";
-export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-process.js";
+export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-workflow.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
 export type { HttpClient } from "./flow/http.js";
 export { flowProcesses, flowProcesses as flowWorkflows, flows } from "./flow/flows.js";
@@ -17,16 +17,16 @@ export { flowStatuses, flowStatusOf, flowStatusValue } from "./flow/status.js";
 export type { FlowStatus } from "./flow/status.js";
 export { flow, step, stepText } from "./flow/step.js";
 export type { Flow, FlowStep, FlowStepOptions } from "./flow/step.js";
-export { accepts } from "./process/accepts.js";
-export type { Accepting, HandlerInput, HandlerOutput } from "./process/accepts.js";
+export { accepts } from "./workflow/accepts.js";
+export type { Accepting, HandlerInput, HandlerOutput } from "./workflow/accepts.js";
 export { activity, implement } from "./library/activity.js";
 export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
 export type { Client, RunHandle, Shape, StartedProcess, StartedRun } from "./client.js";
-export { workflow } from "./process/workflow.js";
-export type { ContextOf, LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./process/workflow.js";
-export { process } from "./process/definition.js";
-export type { DefinitionOptions, ProcessOptions } from "./process/definition.js";
-export type { AnyProcess, MigrationValues, ProcessDefinition } from "./process/definition.js";
+export { workflow } from "./workflow/workflow.js";
+export type { ContextOf, LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./workflow/workflow.js";
+export { process } from "./workflow/definition.js";
+export type { DefinitionOptions, ProcessOptions } from "./workflow/definition.js";
+export type { AnyProcess, MigrationValues, ProcessDefinition } from "./workflow/definition.js";
 export type {
   Asked,
   Awaitable,
@@ -53,13 +53,13 @@ export type {
   StepOptions,
   Taking,
   Timer,
-} from "./process/context.js";
-export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
-export type { StepNotes, StepSummary } from "../protocol/run.js";
+} from "./workflow/context.js";
+export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./workflow/interceptor.js";
+export type { StepNotes, StepSummary } from "../runs/format/run.js";
 export type { RunNeed } from "../protocol/requests.js";
 export type { Bound, LimitKind, LimitName } from "../protocol/frozen/limits.js";
-export type { Declared, Demand, Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
-export type { Log } from "./process/log.js";
+export type { Declared, Demand, Keyed, Limits, LimitsOf, Rule } from "./workflow/limits.js";
+export type { Log } from "./workflow/log.js";
 export { act, end, goto, machine, wait } from "./library/machine.js";
 export type {
   Acting,

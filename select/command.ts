@@ -92,7 +92,7 @@ export interface SpawnSpec extends Traits {
   readonly vars?: Raw;
   readonly callback?: Callback;
   readonly own?: readonly ChanId[];
-  /** The parent gets a reference to the result of this run, even if the run exists already: see reference.ts. It needs cluster version 4. */
+  /** The parent gets a reference to the result of this run, even if the run exists already: see states/reference.ts. It needs cluster version 4. */
   readonly isAwaited?: true;
   readonly selects: readonly SelectSpec[];
 }
@@ -222,7 +222,7 @@ export type Command =
   | { readonly kind: "claim"; readonly ids: readonly StateId[]; readonly leaseMs: number }
   /** The receiver of these pending states cannot be reached, so they wait. From cluster version 2 on. */
   | { readonly kind: "hold"; readonly ids: readonly StateId[]; readonly error: string }
-  /** The leader has found these states or channels of gates (gates/conversion.ts). From cluster version 3 on. */
+  /** The leader has found these states or channels of gates (earlier/gates/conversion.ts). From cluster version 3 on. */
   | {
       readonly kind: "convert";
       readonly what: "queue" | "rule" | "permit" | "gate" | "end";

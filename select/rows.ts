@@ -2,7 +2,7 @@
  * The rows of the search index, which follow from the records alone. The engine neither reads nor writes
  * them (docs/decisions/034-search-index.md).
  */
-import { isEnded } from "./draft.js";
+import { isEnded } from "./states/draft.js";
 import { pad } from "./keys.js";
 import { scopesOf } from "../protocol/frozen/names.js";
 import type { State, Status } from "./types.js";

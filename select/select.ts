@@ -17,16 +17,16 @@ import {
   unlink,
   waiterAt,
   type ChanDraft,
-} from "./chan.js";
-import { openState, touch, wake, type Draft } from "./draft.js";
-import { nameOf, note, noteResult, type Met } from "./history.js";
+} from "./channels/chan.js";
+import { openState, touch, wake, type Draft } from "./states/draft.js";
+import { nameOf, note, noteResult, type Met } from "./states/history.js";
 import { rawOf } from "./json.js";
 import { keys } from "./keys.js";
 import type { Taker } from "./limits/work.js";
 import { pick, shuffled } from "./order.js";
-import { goneValue, noteRead } from "./reference.js";
-import { inTime, storedChoice } from "./timely.js";
-import { arm, disarm, settleCase } from "./timer.js";
+import { goneValue, noteRead } from "./states/reference.js";
+import { inTime, storedChoice } from "./timers/timely.js";
+import { arm, disarm, settleCase } from "./timers/timer.js";
 import type { Case, ChoiceSpec, Raw, Result, Select, SelectSpec, StateId, Waiter } from "./types.js";
 import type { Txn } from "./txn.js";
 

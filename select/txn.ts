@@ -2,18 +2,18 @@
  * A transaction: the writes, sequence numbers and effects of one log entry.
  *
  * Handlers write only here, so a refused entry is undone by dropping its transaction. An entry changes states and
- * channels as drafts (draft.ts, chan.ts), and writes each of them once, at its end.
+ * channels as drafts (states/draft.ts, channels/chan.ts), and writes each of them once, at its end.
  */
 
 import { has, type Feature } from "../protocol/frozen/features.js";
 import { versionOf } from "./version.js";
-import type { ChanDraft, ChanTxn } from "./chan.js";
-import type { Demands } from "./demand.js";
-import type { Draft, DraftTxn } from "./draft.js";
+import type { ChanDraft, ChanTxn } from "./channels/chan.js";
+import type { Demands } from "./leases/demand.js";
+import type { Draft, DraftTxn } from "./states/draft.js";
 import { keys } from "./keys.js";
 import { LimitWork } from "./limits/work.js";
-import { Packing } from "./packing.js";
-import type { PendingStates, Treap } from "./pending.js";
+import { Packing } from "./states/packing.js";
+import type { PendingStates, Treap } from "./leases/pending.js";
 import type { Entry, StateWait } from "./command.js";
 import type { Effect, Refusal } from "./outcome.js";
 import type { ChanId, Meta, Settings, StateId, Status, StatusCounts, ValueCounts } from "./types.js";
@@ -41,7 +41,7 @@ export interface OwnWait {
   readonly draft: Draft;
   /** Without `ref` it takes the state in this entry or not at all. */
   readonly wait: Pick<StateWait, "leaseMs"> & Partial<StateWait>;
-  /** Set by settle.ts if the request gets the state in this entry. Otherwise it is parked. */
+  /** Set by states/settle.ts if the request gets the state in this entry. Otherwise it is parked. */
   handedOut: boolean;
 }
 

@@ -95,7 +95,7 @@ export interface Offer {
 }
 
 /**
- * Which run a receive at a result channel means (reference.ts). `spawned`: the one that its state has spawned last.
+ * Which run a receive at a result channel means (states/reference.ts). `spawned`: the one that its state has spawned last.
  * `unread`: the same, but only until the state has received its result. A number: the one that had the ID at that time.
  */
 export type RunMeant = "spawned" | "unread" | number;
@@ -112,7 +112,7 @@ export type CaseSpec =
 
 export type Choice = "random" | "order";
 
-/** `timely`, from cluster version 4 on, counts only when the select begins (timely.ts). It is stored as `random`. */
+/** `timely`, from cluster version 4 on, counts only when the select begins (timers/timely.ts). It is stored as `random`. */
 export type ChoiceSpec = Choice | "timely";
 
 export interface SelectSpec {
@@ -159,7 +159,7 @@ export type Status = (typeof statuses)[number];
 export interface Callback {
   readonly type: 1;
   readonly uri: string;
-  /** A state that fails for so long is paused. From cluster version 2 on; absent: `callbackRetryMs` (holder.ts). */
+  /** A state that fails for so long is paused. From cluster version 2 on; absent: `callbackRetryMs` (leases/commands.ts). */
   readonly retryMs?: number;
   /** The token that has set it, if its rights are limited. From cluster version 2 on. */
   readonly by?: string;
@@ -188,7 +188,7 @@ export interface State {
   /** Grows by one per log entry that changes the state; a heartbeat does not count. */
   readonly version: number;
   readonly selects: readonly Select[];
-  /** Small data; null if there is none. Absent: the data has a record of its own (data.ts). */
+  /** Small data; null if there is none. Absent: the data has a record of its own (states/data.ts). */
   readonly data?: Raw | null;
   readonly callback?: Callback;
   readonly vars?: Raw;
@@ -219,7 +219,7 @@ export interface State {
   readonly updatedAtMs: number;
   /** The last accepted put-back: if it is repeated, it gets the same answer. */
   readonly lastPut?: { readonly lock: string; readonly digest: string; readonly answer: PutAnswer };
-  /** Of the hidden state of a plain request (anonymous.ts): its {@link Demand}. It is never listed or handed out. */
+  /** Of the hidden state of a plain request (states/anonymous.ts): its {@link Demand}. It is never listed or handed out. */
   readonly anonymous?: { readonly demand: number };
   /** Key of the armed removal of a state that has ended. */
   readonly retainKey?: string;
@@ -230,17 +230,17 @@ export interface State {
    * a state gets it with its first channel or its journal.
    */
   readonly life?: number;
-  /** Some of the channels that it owns (owner.ts): what follows its ID in their names. From cluster version 3 on. */
+  /** Some of the channels that it owns (channels/owner.ts): what follows its ID in their names. From cluster version 3 on. */
   readonly listed?: readonly string[];
   /** The Request-Id of the PUT that created it. From cluster version 4 on. */
   readonly startId?: string;
-  /** Only in the record of a state that has ended, and never in a draft (packed.ts). From cluster version 4 on. */
+  /** Only in the record of a state that has ended, and never in a draft (states/packed.ts). From cluster version 4 on. */
   readonly packed?: Packed;
   /** Channels of earlier states with its ID that belong to this one. From cluster version 3 on. */
   readonly inherits?: Inheritance;
-  /** The entry that ends or deletes the state closes these channels (end.ts). From cluster version 3 on. */
+  /** The entry that ends or deletes the state closes these channels (states/end.ts). From cluster version 3 on. */
   readonly atEnd?: readonly Closing[];
-  /** A result of this select ends a pause (end.ts). From cluster version 3 on. */
+  /** A result of this select ends a pause (states/end.ts). From cluster version 3 on. */
   readonly resumeOn?: SelectId;
   /** The state is a limit. It is not removed after the retention time. From cluster version 3 on. */
   readonly limit?: Limit;
@@ -253,9 +253,9 @@ export interface State {
   readonly hasLeftQueues?: true;
   /** Of a limit: the rests that have begun before this sequence number are over. */
   readonly restsEndedSeq?: number;
-  /** Its journal (journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
+  /** Its journal (states/journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
-  /** The number of its changes, and the newest of them (history.ts). From cluster version 2 on. */
+  /** The number of its changes, and the newest of them (states/history.ts). From cluster version 2 on. */
   readonly history?: { readonly count: number; readonly tail: string };
 }
 
@@ -393,7 +393,7 @@ export interface Settings {
   readonly callbackRetryMs?: number | null;
   /** The cluster version (version.ts). Absent: 1. */
   readonly version?: number;
-  /** The engine sets it from the rise to version 3 until no gate is left (gates/conversion.ts). */
+  /** The engine sets it from the rise to version 3 until no gate is left (earlier/gates/conversion.ts). */
   readonly isConverting?: true;
   /** The options of the leaders that protect data (cluster/members/protection.ts). The engine only stores them. */
   readonly backupKeepMs?: number;

@@ -5,7 +5,7 @@
  * In a container it is process 1, and the system ignores signals to process 1 that have no handler. So the signal handlers
  * are installed before the rest of the program is loaded.
  */
-import { idleSignals, onSignal } from "./signals.js";
+import { idleSignals, onSignal } from "./node/signals.js";
 
 const [first = "--"] = process.argv.slice(2);
 /** These come before a command. All other flags at the beginning belong to a node. */
@@ -15,7 +15,7 @@ const ofNode = first.startsWith("--") && !beforeCommand.test(first);
 if (first === "serve") process.argv.splice(2, 1);
 if (ofNode || first === "serve") {
   for (const signal of idleSignals) process.on(signal, () => undefined);
-  await (await import("./program.js")).runProgram();
+  await (await import("./node/program.js")).runProgram();
 } else {
   // A script would take exit code 0 for the first case of its select.
   onSignal(() => process.exit(130));

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { Acceptors, handlesMax } from "../src/acceptors.js";
-import { closeServer } from "../src/shutdown.js";
+import { Acceptors, handlesMax } from "../src/node/acceptors.js";
+import { closeServer } from "../src/node/shutdown.js";
 import { exchangeRaw } from "./api/raw-http.js";
 
 async function open() {

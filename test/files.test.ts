@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fingerprintOf, hashOf, parseTokens, writeRights } from "../api/access/tokens.js";
-import { readTokens } from "../src/files.js";
-import { parseSettings } from "../src/settings-file.js";
+import { readTokens } from "../src/node/files.js";
+import { parseSettings } from "../src/node/settings-file.js";
 
 const [hash, other] = [hashOf("one"), hashOf("other")];
 const secret = `slct_${"x".repeat(43)}`;

@@ -7,7 +7,7 @@ import { Registry } from "prom-client";
 import { expect, test } from "vitest";
 import { createApiMetrics } from "../api/metrics.js";
 import { createMetrics, type Gauges } from "../cluster/metrics.js";
-import { measureCertificate } from "../src/credentials.js";
+import { measureCertificate } from "../src/node/credentials.js";
 import { measureHost } from "../src/host/metrics.js";
 
 interface Described {

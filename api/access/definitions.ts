@@ -7,7 +7,7 @@ import { definitionId, definitionPrefix, definitionsIn, isOwnLimit, limitsIn } f
 import { readRuleId, ruleId } from "../../protocol/frozen/limits.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { prefixOf, typeOf } from "../../protocol/names.js";
-import { attemptPlaces, startPlaces } from "../../protocol/start.js";
+import { attemptPlaces, startPlaces } from "../../runs/format/start.js";
 import { selectsOf, type Command, type PatchCommand, type PutCommand } from "../../select/command.js";
 import type { CaseSpec, Need, SelectSpec, Take } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";

@@ -6,10 +6,10 @@
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import { prefixOf } from "../../protocol/names.js";
-import type { Pulse } from "../../protocol/pulse.js";
+import type { Pulse } from "../../protocol/worker-heartbeat.js";
 import type { Answer, AnswerOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
-import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";
+import { admit, needsAdmission, withoutRoom, type Admission } from "./token-checks.js";
 import { beyond } from "./budget.js";
 import { readAs } from "./definitions.js";
 import { asStarter, checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";

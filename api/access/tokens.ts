@@ -9,7 +9,7 @@
  * ```
  */
 import { hash as digest } from "node:crypto";
-import { memberIdPattern } from "../addresses.js";
+import { memberIdPattern } from "../wire/addresses.js";
 
 /** What a token may do. An empty prefix stands for all names, of states and channels alike. */
 export interface Rights {

@@ -24,8 +24,8 @@ import { closeValue, parseBuffer } from "../wire/parts.js";
 import { afterMs } from "../wire/times.js";
 import { checkFeature } from "../features.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
-import { refusePlainValues } from "../plain-values.js";
-import { channelOut } from "../wire/answers.js";
+import { refusePlainValues } from "../runs/plain-values.js";
+import { channelOut } from "../wire/responses.js";
 
 export async function makeChan(exchange: Exchange): Promise<Reply> {
   const chan = chanOf(exchange);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { SlctError } from "../../protocol/errors.js";
 import type { TokenList } from "../access/token-list.js";
 import type { Handler } from "../exchange.js";
-import { isFromThisMachine } from "../page-guard.js";
+import { isFromThisMachine } from "../access/page-guard.js";
 
 const types = new Map([
   ["html", "text/html; charset=utf-8"],

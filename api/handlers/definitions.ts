@@ -1,12 +1,12 @@
 /**
- * `/definition`: the routes of docs/api/definitions.md. runs/definitions.ts does the work.
+ * `/definition`: the routes of docs/api/definitions.md. runs/requests/definitions.ts does the work.
  */
 import { definitionId, definitionsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { isProcessName } from "../../protocol/names.js";
-import { declare, removeDefinition } from "../../runs/definitions.js";
-import { stateOf } from "../../runs/states.js";
+import { declare, removeDefinition } from "../../runs/requests/definitions.js";
+import { stateOf } from "../../runs/requests/states.js";
 import { checkRead } from "../access/rights.js";
 import { json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
 import { checkFeature } from "../features.js";

@@ -5,12 +5,12 @@
  * none.
  */
 import type { Event } from "../../cluster/node.js";
-import { beginEvents, errorText, wantsEvents, writeEvents } from "../event-stream.js";
+import { beginEvents, errorText, wantsEvents, writeEvents } from "../http/event-stream.js";
 import { freshen, json, signalOf, waitMsOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { SlctError } from "../../protocol/errors.js";
 import { wholeOf } from "../wire/query.js";
-import { eventOut } from "../wire/answers.js";
+import { eventOut } from "../wire/responses.js";
 import { namePrefix, refuse } from "../wire/values.js";
 
 const pageMax = 1000;

@@ -4,8 +4,8 @@
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import type { HandOut } from "../../select/outcome.js";
-import { senderOf } from "../../protocol/pulse.js";
-import type { LeasesOut } from "../../protocol/answers.js";
+import { senderOf } from "../../protocol/worker-heartbeat.js";
+import type { LeasesOut } from "../../protocol/responses.js";
 import {
   accepted,
   bodyOf,
@@ -20,7 +20,7 @@ import {
   waitMsOf,
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { watchHangUp } from "../hang-ups.js";
+import { watchHangUp } from "../http/hang-ups.js";
 import { lightened } from "../memory/lightened.js";
 import { listChunks, type Chunk } from "../wire/json-writer.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -29,7 +29,7 @@ import { namedWorkerOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
 import { forWorker } from "../restored.js";
-import { handOutChunks } from "../wire/answers.js";
+import { handOutChunks } from "../wire/responses.js";
 
 export async function pollStates(exchange: Exchange): Promise<Reply> {
   const { api, query } = exchange;

@@ -3,7 +3,7 @@
  * repeated.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { baseUrl, isPeerAddress, memberIdPattern } from "../addresses.js";
+import { baseUrl, isPeerAddress, memberIdPattern } from "../wire/addresses.js";
 import { json, neededBodyOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { refuse } from "../wire/values.js";

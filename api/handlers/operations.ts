@@ -5,14 +5,14 @@ import { SlctError } from "../../protocol/errors.js";
 import { json } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { openapiDocument } from "../openapi/document.js";
-import { clusterOut } from "../wire/answers.js";
+import { clusterOut } from "../wire/responses.js";
 
 export async function getCluster({ api }: Exchange): Promise<Reply> {
   return json(200, clusterOut(await api.node.cluster()), api.node.appliedIndex);
 }
 
 /**
- * The process is alive. Clients read its readiness here, because those that keep asking `/readyz` count as balancers (drain.ts).
+ * The process is alive. Clients read its readiness here, because those that keep asking `/readyz` count as balancers (api/http/drain.ts).
  */
 export function getHealth({ api }: Exchange): Reply {
   const { node, drain, load } = api;

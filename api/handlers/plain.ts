@@ -22,11 +22,11 @@ import {
 import type { Exchange, Reply } from "../exchange.js";
 import { checkNewFields } from "../features.js";
 import { largeBytesMin } from "../memory/unsent.js";
-import { refusePlainValues } from "../plain-values.js";
+import { refusePlainValues } from "../runs/plain-values.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { parseCases, parseMakes, valueData } from "../wire/parts.js";
-import { resultChunks } from "../wire/answers.js";
+import { resultChunks } from "../wire/responses.js";
 import { wakeForSignal } from "./sleeping-runs.js";
 
 interface PlainSelect {

@@ -1,12 +1,12 @@
 /**
- * The check before a close, if its channel is the promise of a run. runs/promises.ts decides.
+ * The check before a close, if its channel is the promise of a run. runs/requests/promises.ts decides.
  */
 import { SlctError } from "../../protocol/errors.js";
 import { isPromiseOf, ownerOf, repairsChannel } from "../../protocol/names.js";
-import { checkPromise } from "../../runs/promises.js";
+import { checkPromise } from "../../runs/requests/promises.js";
 import { chanOf, local, type Exchange } from "../exchange.js";
 import type { InnerRoutes } from "../inner.js";
-import { withService } from "../run-service.js";
+import { withService } from "../runs/state-api.js";
 
 /** @throws SlctError `closed` if a repair has replaced the promise */
 export async function refuseReplacedPromise(exchange: Exchange, routes: InnerRoutes): Promise<void> {

@@ -3,8 +3,8 @@
  */
 import type { Callback, State } from "../../select/types.js";
 import type { CallbackBody } from "../../protocol/requests.js";
-import { isOutOfAttempts } from "../../protocol/pauses.js";
-import type { BodyOf } from "../bodies.js";
+import { isOutOfAttempts } from "../../runs/format/pauses.js";
+import type { BodyOf } from "../schemas/bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";
 import { checkFeature } from "../features.js";

@@ -3,10 +3,10 @@
  * one answer.
  */
 import { runStatuses } from "../../protocol/runs.js";
-import { isEnd } from "../../protocol/summary.js";
-import { isReached, runOut, type RunValues, type Wait } from "../../runs/read.js";
-import type { Service } from "../../runs/service.js";
-import { apart, seeRun } from "../../runs/states.js";
+import { isEnd } from "../../runs/views/summary.js";
+import { isReached, runOut, type RunValues, type Wait } from "../../runs/requests/read.js";
+import type { Service } from "../../runs/requests/service.js";
+import { apart, seeRun } from "../../runs/requests/states.js";
 import { freshen, idOf, json, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../exchange.js";
 import { afterOf, oneOf } from "../wire/query.js";
 

@@ -1,29 +1,29 @@
 /**
  * `/run`: the routes of docs/api/runs.md. They check the request and call runs/, which makes requests about states and channels.
  */
-import { withRestart } from "../../protocol/start.js";
-import { askWaitMs } from "../../protocol/ask.js";
+import { withRestart } from "../../runs/format/start.js";
+import { askWaitMs } from "../../runs/format/ask.js";
 import { SlctError } from "../../protocol/errors.js";
-import { ask } from "../../runs/ask.js";
-import { changeRuns, type Action } from "../../runs/bulk.js";
-import { cancel, terminate } from "../../runs/end.js";
-import { fork, previewFork } from "../../runs/fork.js";
-import { listRuns } from "../../runs/list.js";
-import { readRun } from "../../runs/read.js";
-import { reset } from "../../runs/reset.js";
-import type { RepairOptions } from "../../runs/repair.js";
-import { resumeRun } from "../../runs/resume.js";
-import { settle } from "../../runs/settle.js";
-import { retryOrTryNow } from "../../runs/try-now.js";
-import type { Service } from "../../runs/service.js";
-import { startAndTell } from "../../runs/start-and-tell.js";
-import { newRun, startRun } from "../../runs/start.js";
-import { checkChange } from "../../runs/states.js";
-import { tell } from "../../runs/tell.js";
-import { readTimeline } from "../../runs/timeline.js";
+import { ask } from "../../runs/requests/ask.js";
+import { changeRuns, type Action } from "../../runs/requests/bulk.js";
+import { cancel, terminate } from "../../runs/requests/end.js";
+import { fork, previewFork } from "../../runs/requests/fork.js";
+import { listRuns } from "../../runs/requests/list.js";
+import { readRun } from "../../runs/requests/read.js";
+import { reset } from "../../runs/requests/reset.js";
+import type { RepairOptions } from "../../runs/requests/repair.js";
+import { resumeRun } from "../../runs/requests/resume.js";
+import { settle } from "../../runs/requests/settle.js";
+import { retryOrTryNow } from "../../runs/requests/try-now.js";
+import type { Service } from "../../runs/requests/service.js";
+import { startAndTell } from "../../runs/requests/start-and-tell.js";
+import { newRun, startRun } from "../../runs/requests/start.js";
+import { checkChange } from "../../runs/requests/states.js";
+import { tell } from "../../runs/requests/tell.js";
+import { readTimeline } from "../../runs/requests/timeline.js";
 import { statusFilters, type AnsweredOut, type ForkedOut } from "../../protocol/runs.js";
-import { valueModes } from "../../protocol/timeline.js";
-import type { BodyOf } from "../bodies.js";
+import { valueModes } from "../../runs/views/timeline.js";
+import type { BodyOf } from "../schemas/bodies.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import {

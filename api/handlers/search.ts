@@ -3,12 +3,12 @@
  */
 import type { Node, StatePage, StateQuery, Tally } from "../../cluster/node.js";
 import { statuses } from "../../select/types.js";
-import type { CountsOut } from "../../protocol/answers.js";
+import type { CountsOut } from "../../protocol/responses.js";
 import { definitionPrefix } from "../../protocol/definitions.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
 import { lightened } from "../memory/lightened.js";
-import { stateChunks } from "../wire/answers.js";
+import { stateChunks } from "../wire/responses.js";
 import { listChunks } from "../wire/json-writer.js";
 import { present } from "../../protocol/frozen/present.js";
 import { cursorOf, cursorText, filterOf, flagOf, instantOf, labelsOf, limitOf, oneOf } from "../wire/query.js";

@@ -4,7 +4,7 @@
 import { linesType } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
 import { sessionRefusal, visibleTo } from "../access/rights.js";
-import { streamHeaders } from "../event-stream.js";
+import { streamHeaders } from "../http/event-stream.js";
 import type { Exchange, Reply } from "../exchange.js";
 import type { End } from "../sessions/host.js";
 import { noSession } from "../sessions/sessions.js";

@@ -6,10 +6,10 @@
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import { isProcessData } from "../../protocol/format.js";
+import { isProcessData } from "../../runs/format/format.js";
 import { has } from "../../protocol/frozen/features.js";
 import { isInboxOf, ownerOf, prefixOf, typeOf } from "../../protocol/names.js";
-import { isEnvelope, startSelect, wakeSelect } from "../../protocol/run.js";
+import { isEnvelope, startSelect, wakeSelect } from "../../runs/format/run.js";
 import type { WorkersOut } from "../../protocol/runs.js";
 import { wouldMove } from "../../protocol/serves.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";

@@ -7,9 +7,9 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { isHistoryLink } from "../../protocol/history.js";
+import { isHistoryLink } from "../../runs/format/history.js";
 import { markLabel } from "../../protocol/labels.js";
-import type { Start } from "../../runs/start.js";
+import type { Start } from "../../runs/requests/start.js";
 import { visibleTo } from "../access/rights.js";
 import { idOf, type Exchange } from "../exchange.js";
 

@@ -28,15 +28,15 @@ import {
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
-import { translated } from "../earlier-limits.js";
+import { translated } from "../earlier/limits.js";
 import { checkFeature, checkNewFields } from "../features.js";
-import { refusePlainValues } from "../plain-values.js";
-import { withRunTraits } from "../run-traits.js";
+import { refusePlainValues } from "../runs/plain-values.js";
+import { withRunTraits } from "../runs/traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import type { Restore } from "../../select/restore.js";
 import { forWorker } from "../restored.js";
-import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
+import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/responses.js";
 
 const untils = [...statuses, "ended", "stopped"] as const;
 

@@ -1,11 +1,11 @@
 /**
- * The routes of docs/api/activities.md: a worker polls a queue, and reports on each task. runs/tasks.ts does the work.
+ * The routes of docs/api/activities.md: a worker polls a queue, and reports on each task. runs/requests/tasks.ts does the work.
  */
 import { splitId } from "../../protocol/frozen/names.js";
 import { isProcessName } from "../../protocol/names.js";
 import { SlctError } from "../../protocol/errors.js";
-import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.js";
-import type { Service } from "../../runs/service.js";
+import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/requests/tasks.js";
+import type { Service } from "../../runs/requests/service.js";
 import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { lockOf } from "../wire/commands.js";
 import { errorOf } from "../wire/errors.js";

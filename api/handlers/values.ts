@@ -11,7 +11,7 @@ import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/l
 import { isNamespace } from "../../protocol/names.js";
 import { checkWithin } from "../access/rights.js";
 import { json, standingHeaders, type Api, type Exchange, type Reply } from "../exchange.js";
-import { liftReceiveTimeout } from "../http.js";
+import { liftReceiveTimeout } from "../http/http-server.js";
 import { HttpRefusal } from "../problem.js";
 import { flagOf } from "../wire/query.js";
 import { refuse } from "../wire/values.js";

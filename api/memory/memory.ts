@@ -3,7 +3,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import type { Node } from "../../cluster/node.js";
-import type { JournalIndexes } from "../../runs/service.js";
+import type { JournalIndexes } from "../../runs/requests/service.js";
 import { Lane } from "./lane.js";
 import { Room } from "./room.js";
 import { Unsent } from "./unsent.js";

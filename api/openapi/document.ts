@@ -1,13 +1,13 @@
 /**
- * Builds /openapi.json (OpenAPI 3.1) from the schemas of bodies.ts and answer-schemas.ts and the table of routes.
+ * Builds /openapi.json (OpenAPI 3.1) from the schemas of api/schemas/bodies.ts and response-schemas.ts and the table of routes.
  */
 import type { ErrorCode } from "../../protocol/errors.js";
-import { answerSchemas } from "./answer-schemas.js";
+import { answerSchemas } from "./response-schemas.js";
 import { examples } from "./examples.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
 import { problems } from "../error-table.js";
-import { bodySchemas } from "../bodies.js";
+import { bodySchemas } from "../schemas/bodies.js";
 import { parameters, index } from "./parameters.js";
 
 /** By the beginning of the path. */

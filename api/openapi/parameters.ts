@@ -1,7 +1,7 @@
 /**
  * Parameters of paths, queries and headers, for /openapi.json.
  */
-import { askWaitMs } from "../../protocol/ask.js";
+import { askWaitMs } from "../../runs/format/ask.js";
 import { runStatuses, statusFilters } from "../../protocol/runs.js";
 import { servesLengthMax } from "../../protocol/serves.js";
 import { ranges, typesMax, type Range } from "../wire/query.js";

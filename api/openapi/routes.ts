@@ -2,8 +2,8 @@
  * Describes each route for /openapi.json. Which handler serves it: api/routes.ts.
  */
 import type { ErrorCode } from "../../protocol/errors.js";
-import type { BodyName } from "../bodies.js";
-import type { AnswerName } from "../contract.js";
+import type { BodyName } from "../schemas/bodies.js";
+import type { AnswerName } from "../schemas/contract.js";
 import type { parameters } from "./parameters.js";
 
 export interface RouteDoc {

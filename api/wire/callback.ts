@@ -10,7 +10,7 @@ import { defaultLimits } from "../rules.js";
 import type { Rules } from "../rules.js";
 import { readBody } from "./checks.js";
 import { putCommand } from "./commands.js";
-import { handOutChunks } from "./answers.js";
+import { handOutChunks } from "./responses.js";
 import { fieldsOf } from "./fields.js";
 import { refuse } from "./values.js";
 

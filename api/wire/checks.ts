@@ -1,10 +1,10 @@
 /**
- * Reads request bodies: JSON, names of fields, and the schemas of bodies.ts. An error says what is wrong, what is there,
+ * Reads request bodies: JSON, names of fields, and the schemas of api/schemas/bodies.ts. An error says what is wrong, what is there,
  * and what would be right.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { SlctError } from "../../protocol/errors.js";
-import { bodySchemas, type BodyName, type BodyOf } from "../bodies.js";
+import { bodySchemas, type BodyName, type BodyOf } from "../schemas/bodies.js";
 import { fieldsOf, typeOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
 import { refuse } from "./values.js";

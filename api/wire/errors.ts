@@ -4,10 +4,10 @@
  * Its trace is never refused: release 0.3.0 took any JSON there, and the failure of an attempt matters more than its trace.
  * So a part of a wrong type is ignored, and a part that is too long is cut.
  */
-import type { WrittenError } from "../../protocol/run.js";
-import { shortened } from "../../protocol/shorten.js";
-import { causesMax, traceIn, withBoundedTrace } from "../../protocol/trace.js";
-import type { BodyOf } from "../bodies.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import { shortened } from "../../runs/format/shorten.js";
+import { causesMax, traceIn, withBoundedTrace } from "../../runs/format/trace.js";
+import type { BodyOf } from "../schemas/bodies.js";
 import { rawOf } from "./parts.js";
 import { textOf, valueOf } from "./runs.js";
 

@@ -5,10 +5,10 @@
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
  * other name is ignored and reported, unless the schema allows no others.
  */
-import { bodySchemas, type BodyName } from "../bodies.js";
-import type { AnswerName } from "../contract.js";
-import { answerSchemas } from "../openapi/answer-schemas.js";
-import { isUnknown, type Schema } from "../schema.js";
+import { bodySchemas, type BodyName } from "../schemas/bodies.js";
+import type { AnswerName } from "../schemas/contract.js";
+import { answerSchemas } from "../openapi/response-schemas.js";
+import { isUnknown, type Schema } from "../schemas/schema.js";
 import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
 

@@ -1,7 +1,7 @@
 /**
  * Limits on the wire: the trait `Limit`, the needs of a take, and `Rest`, in requests and in answers.
  */
-import type { NeedOut, PlaceOut } from "../../protocol/answers.js";
+import type { NeedOut, PlaceOut } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import { boundOut, countMax, keysMax } from "../../protocol/limits.js";
 import type { BoundBody, LimitBody, NeedBody, RestBody } from "../../protocol/requests.js";

@@ -2,15 +2,15 @@
  * Checks the bodies of the routes for runs, and gives them the form that runs/ takes. What becomes a member of a state, such as a
  * priority or a callback, is checked there.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
-import type { Completion, Letter } from "../../protocol/run.js";
+import type { Completion, Letter } from "../../runs/format/run.js";
 import { statusFilters } from "../../protocol/runs.js";
-import { headersLengthMax, headersOf } from "../../protocol/start.js";
-import { noForce, type Selection } from "../../runs/bulk.js";
-import type { ForkOptions } from "../../runs/fork.js";
-import type { Start } from "../../runs/start.js";
-import type { BodyOf } from "../bodies.js";
+import { headersLengthMax, headersOf } from "../../runs/format/start.js";
+import { noForce, type Selection } from "../../runs/requests/bulk.js";
+import type { ForkOptions } from "../../runs/requests/fork.js";
+import type { Start } from "../../runs/requests/start.js";
+import type { BodyOf } from "../schemas/bodies.js";
 import { rawOf } from "./parts.js";
 import { clamp, oneOf, ranges } from "./query.js";
 import { afterMs, instantMs } from "./times.js";

@@ -1,5 +1,5 @@
 /**
- * What can be wrong with the content of a continuous backup. The errors of the store itself are in objects/store.ts.
+ * What can be wrong with the content of a continuous backup. The errors of the store itself are in cluster/object-store/store.ts.
  */
 
 /** The backup cannot be used as it was asked for. The message says why, and what to do. */

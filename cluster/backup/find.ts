@@ -1,7 +1,7 @@
 /**
  * Finds the backup of a cluster at a URL. Several clusters may back up to one URL, each into the folder of its ID.
  */
-import { byteCountText } from "../../protocol/value-text.js";
+import { byteCountText } from "../../runs/views/value-text.js";
 import { stampOf } from "../codec.js";
 import { pointText } from "./download.js";
 import { BackupError, ignoreBackupError } from "./errors.js";

@@ -2,7 +2,7 @@
  * The backup of one cluster in an object store: reads, writes and lists its objects. It decides nothing.
  */
 import { setMaxListeners } from "node:events";
-import type { ObjectStore } from "../../objects/store.js";
+import type { ObjectStore } from "../object-store/store.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Entry, Index, Term } from "../../raft/types.js";
 import { decode, encode } from "../codec.js";

@@ -2,7 +2,7 @@
  * Work that is repeated in the background: at most one attempt at a time, and a growing pause after failures.
  */
 import type { Logger } from "pino";
-import { StoreError } from "../../objects/store.js";
+import { StoreError } from "../object-store/store.js";
 import type { Time } from "../environment.js";
 import { BackupError } from "./errors.js";
 

@@ -30,7 +30,7 @@ export const copiesPrefix = "copies/";
 const claimsPrefix = "claims/";
 /** All objects of a backup, in the order of their removal: a restore never begins with a snapshot that lacks its rest. */
 export const backupPrefixes = [snapshotsPrefix, partsPrefix, logPrefix, copiesPrefix, claimsPrefix];
-/** An empty file that keeps the folder of a cluster in a store that is a folder (src/mounted-folders.ts). */
+/** An empty file that keeps the folder of a cluster in a store that is a folder (src/node/mounted-folders.ts). */
 export const anchorName = "mounted";
 
 export function claimName(nodeId: string): string {

@@ -6,7 +6,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { StoreError, type ObjectStore } from "../../objects/store.js";
+import { StoreError, type ObjectStore } from "../object-store/store.js";
 import type { Time } from "../environment.js";
 
 /** Whom a question is for. Without a field, it is for all. */

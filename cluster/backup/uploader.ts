@@ -3,10 +3,10 @@
  * upload the log, upload and check snapshots, and delete what has expired. No request ever waits for them.
  */
 import type { Logger } from "pino";
-import type { ObjectStore } from "../../objects/store.js";
+import type { ObjectStore } from "../object-store/store.js";
 import type { Entry, Index, NodeId } from "../../raft/types.js";
 import type { Time } from "../environment.js";
-import { Admission, type AdmissionParts } from "./admission.js";
+import { Admission, type AdmissionParts } from "./first-write.js";
 import { BackupFolder } from "./folder.js";
 import { Job, type Problem } from "./job.js";
 import { LogUpload, type LogUploadParts } from "./log-upload.js";

@@ -15,7 +15,7 @@ import type { Ref, State } from "../../select/types.js";
 import { versionIn } from "../../select/version.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
-import type { Host } from "../host.js";
+import type { Host } from "../replica-context.js";
 import type { Store } from "../storage.js";
 import { Claims } from "./claims.js";
 import { readRestore, type Restore } from "../../select/restore.js";

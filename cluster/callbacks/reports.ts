@@ -2,7 +2,7 @@
  * Tells the operator, in the log of the node, which receivers cannot be reached and whose states were paused.
  */
 import type { Logger } from "pino";
-import { isOutOfAttempts } from "../../protocol/pauses.js";
+import { isOutOfAttempts } from "../../runs/format/pauses.js";
 import type { State } from "../../select/types.js";
 import type { Cancel, Time } from "../environment.js";
 import { receiverOf } from "./receivers.js";

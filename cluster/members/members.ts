@@ -15,7 +15,7 @@ import type { Identity } from "../disk/identity.js";
 import { setBackText, strangerText, type Instances } from "../disk/instances.js";
 import type { Refusals } from "../disk/refusals.js";
 import type { Health } from "../health/health.js";
-import type { Host } from "../host.js";
+import type { Host } from "../replica-context.js";
 import type { BackupStatus, Ban, ClusterMark, Frame, NodeStatus, Peers, Versions } from "../links.js";
 import type { ClusterStatus } from "../node.js";
 import type { Timers } from "../requests/timers.js";

@@ -6,8 +6,8 @@
 import { limitType, readQueueChannel } from "../../protocol/frozen/limits.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import type { CommandOf } from "../../select/command.js";
-import { roleOf } from "../../select/gates/stored.js";
-import { gateAt } from "../../select/gates/translation.js";
+import { roleOf } from "../../select/earlier/gates/stored.js";
+import { gateAt } from "../../select/earlier/gates/translation.js";
 import { keys } from "../../select/keys.js";
 import type { Chan } from "../../select/types.js";
 import type { Store } from "../storage.js";

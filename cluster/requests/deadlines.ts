@@ -6,7 +6,7 @@
  */
 import TinyQueue from "tinyqueue";
 import { dueOf } from "../../select/keys.js";
-import type { Deadline } from "../../select/timer.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { Store } from "../storage.js";
 
 export interface DeadlinesOptions {

@@ -1,14 +1,14 @@
 /**
  * One page of `GET /findings`: it walks through several lists of suspects, and gives each a share of the page.
- * select/inspect/ decides what each record is.
+ * cluster/inspect/ decides what each record is.
  */
 import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
 import { keeperLabel, markLabel } from "../../protocol/labels.js";
 import type { WorkerOut } from "../../protocol/runs.js";
-import { findInChan, findInState, type Survey } from "../../select/inspect/findings.js";
-import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf } from "../../select/inspect/problems.js";
-import { undeliveredOf } from "../../select/inspect/signals.js";
-import { typeFor } from "../../select/inspect/workers.js";
+import { findInChan, findInState, type Survey } from "../inspect/findings.js";
+import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf } from "../inspect/problems.js";
+import { undeliveredOf } from "../inspect/signals.js";
+import { typeFor } from "../inspect/workers.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
 import { examinedMax, type Pacer } from "./pacer.js";

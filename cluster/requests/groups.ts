@@ -5,7 +5,7 @@
 import type { Command } from "../../select/command.js";
 import type { AnswerOf, Outcome } from "../../select/outcome.js";
 import type { Committed } from "../node.js";
-import { areAdmittedAlike } from "./admission.js";
+import { areAdmittedAlike } from "./alarm-gate.js";
 
 interface Member {
   readonly command: Command;

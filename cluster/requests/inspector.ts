@@ -1,27 +1,27 @@
 /**
- * Answers the questions of docs/api/inspection.md from this node's records. select/inspect/ decides what to say; this
+ * Answers the questions of docs/api/inspection.md from this node's records. cluster/inspect/ decides what to say; this
  * file reads the pages for it.
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import { nameOf, plainRequest } from "../../select/history.js";
+import { nameOf, plainRequest } from "../../select/states/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import type { TakeLimitsOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { traitOut } from "../../protocol/limits.js";
-import { placesMax } from "../../protocol/waiting.js";
-import { existing } from "../../select/inspect/partners.js";
-import { claimRows, rowsAhead } from "../../select/inspect/takes.js";
-import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
-import { addToGroups } from "../../select/inspect/findings.js";
-import type { Pulse } from "../../protocol/pulse.js";
-import { Reader } from "../../select/inspect/reader.js";
-import { historyOf, whyOf } from "../../select/inspect/state.js";
-import { Traffic } from "../../select/inspect/traffic.js";
-import { Workers } from "../../select/inspect/workers.js";
+import { placesMax } from "../../runs/views/waiting.js";
+import { existing } from "../inspect/partners.js";
+import { claimRows, rowsAhead } from "../inspect/takes.js";
+import { trafficOf, valuesOf, waitersOf } from "../inspect/channel.js";
+import { addToGroups } from "../inspect/findings.js";
+import type { Pulse } from "../../protocol/worker-heartbeat.js";
+import { Reader } from "../inspect/reader.js";
+import { historyOf, whyOf } from "../inspect/state.js";
+import { Traffic } from "../inspect/traffic.js";
+import { Workers } from "../inspect/workers.js";
 import { dueOf, keys } from "../../select/keys.js";
 import { limitsKey } from "../../select/limits/lists.js";
 import type { Applied } from "../../select/outcome.js";
-import type { Deadline } from "../../select/timer.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { Meta, State } from "../../select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";

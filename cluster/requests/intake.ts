@@ -8,7 +8,7 @@
 import { decodeEntry, stampEntry } from "../codec.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Index, NodeId, Term } from "../../raft/types.js";
-import { admits } from "./admission.js";
+import { admits } from "./alarm-gate.js";
 import { failpoint } from "../failpoint.js";
 import type { FinalReason, Forward, Limit, Refused } from "../links.js";
 

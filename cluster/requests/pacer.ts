@@ -1,7 +1,7 @@
 /**
  * Does the work of one inspection in steps, and lets other requests run between them.
  */
-import type { Reader } from "../../select/inspect/reader.js";
+import type { Reader } from "../inspect/reader.js";
 import type { Steps } from "../../select/txn.js";
 import type { Time } from "../environment.js";
 

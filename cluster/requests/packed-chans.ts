@@ -1,11 +1,11 @@
 /**
- * Adds the channels that are packed into states (select/packed.ts) to a range of the keys of channels.
+ * Adds the channels that are packed into states (select/states/packed.ts) to a range of the keys of channels.
  *
  * The name of such a channel begins with the ID of its state. So once the states up to some ID are read, all packed channels up to that
  * name are known.
  */
 import { compareKeys, keys } from "../../select/keys.js";
-import { chanIn, packedChan, packerOfAll } from "../../select/packed.js";
+import { chanIn, packedChan, packerOfAll } from "../../select/states/packed.js";
 import type { Chan, State } from "../../select/types.js";
 import type { Store } from "../storage.js";
 

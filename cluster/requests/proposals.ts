@@ -11,7 +11,7 @@ import { SlctError } from "../../protocol/errors.js";
 import { countOf, type Command } from "../../select/command.js";
 import type { AnswerOf, Outcome } from "../../select/outcome.js";
 import type { NodeId, Term } from "../../raft/types.js";
-import { isHousekeeping } from "./admission.js";
+import { isHousekeeping } from "./alarm-gate.js";
 import { systemTime, type Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed } from "../node.js";

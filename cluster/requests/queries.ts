@@ -1,11 +1,11 @@
 /**
  * Reads states and channels from this node's own records, one or a page of them. reads.ts has made sure that they are fresh enough.
  */
-import { bufferedIn, chanSeen, waitersIn } from "../../select/chan.js";
-import { dataOf } from "../../select/data.js";
-import { entriesOf } from "../../select/journal.js";
+import { bufferedIn, chanSeen, waitersIn } from "../../select/channels/chan.js";
+import { dataOf } from "../../select/states/data.js";
+import { entriesOf } from "../../select/states/journal.js";
 import { keys } from "../../select/keys.js";
-import { chanIn, withoutParts } from "../../select/packed.js";
+import { chanIn, withoutParts } from "../../select/states/packed.js";
 import type { Chan, State } from "../../select/types.js";
 import type { ChanRecord, JournalRange, JournalRecord, Reading, StatePage, StateQuery, StateRecord } from "../node.js";
 import { unpacked } from "./journal-packing.js";

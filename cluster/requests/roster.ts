@@ -1,12 +1,12 @@
 /**
- * Lists workers and queues. select/inspect/workers.ts remembers the workers; this file adds what the records say, and counts
+ * Lists workers and queues. cluster/inspect/workers.ts remembers the workers; this file adds what the records say, and counts
  * the runs of each type with the search index.
  */
 import { prefixOf } from "../../protocol/names.js";
 import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
-import type { Reader } from "../../select/inspect/reader.js";
-import { sinceOf } from "../../select/inspect/state.js";
-import { typeFor, type Workers } from "../../select/inspect/workers.js";
+import type { Reader } from "../inspect/reader.js";
+import { sinceOf } from "../inspect/state.js";
+import { typeFor, type Workers } from "../inspect/workers.js";
 import { keys } from "../../select/keys.js";
 import type { Demand } from "../../select/types.js";
 import type { Question } from "../node.js";

@@ -2,7 +2,7 @@
  * Finds and counts states with the rows of the search index (select/rows.ts). A search reads the lists of its
  * rarest label in its narrowest scope, one for each status, and checks the rest of the filter state by state.
  */
-import { isFull } from "../../select/inspect/findings.js";
+import { isFull } from "../inspect/findings.js";
 import { compareKeys, keys, pad } from "../../select/keys.js";
 import {
   anyLabel,

@@ -1,9 +1,9 @@
 /**
- * Searches for the problem `stuck` of a run. select/inspect/stuck.ts decides; this file reads the queues of limits for it.
+ * Searches for the problem `stuck` of a run. cluster/inspect/stuck.ts decides; this file reads the queues of limits for it.
  */
 import type { RunProblemOut } from "../../protocol/runs.js";
-import { Holders } from "../../select/inspect/holders.js";
-import { stuckOf } from "../../select/inspect/stuck.js";
+import { Holders } from "../inspect/holders.js";
+import { stuckOf } from "../inspect/stuck.js";
 import type { State, StateId } from "../../select/types.js";
 import type { Pacer } from "./pacer.js";
 import type { Readable } from "./search.js";

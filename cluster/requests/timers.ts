@@ -6,9 +6,9 @@
  */
 import { has } from "../../protocol/frozen/features.js";
 import type { Command } from "../../select/command.js";
-import { latestMs } from "../../select/expire.js";
+import { latestMs } from "../../select/timers/expire.js";
 import { dueOf, keys } from "../../select/keys.js";
-import type { Deadline } from "../../select/timer.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { Meta } from "../../select/types.js";
 import { versionOf } from "../../select/version.js";
 import { systemTime, type Time } from "../environment.js";

@@ -8,7 +8,7 @@
 import { createReadStream } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
 import { Readable } from "node:stream";
-import type { Download } from "../../objects/store.js";
+import type { Download } from "../object-store/store.js";
 import { isMissing } from "../disk/storage-error.js";
 import { ArchiveError } from "./archive-format.js";
 

@@ -4,10 +4,10 @@
  *
  * The leases of tasks and of plain states stay, because their holders only finish the work that the backup has given them.
  */
-import { dataOf } from "../../select/data.js";
+import { dataOf } from "../../select/states/data.js";
 import { dueOf, keys } from "../../select/keys.js";
-import { isWorkflowRun } from "../../select/run-state.js";
-import type { Deadline } from "../../select/timer.js";
+import { isWorkflowRun } from "../../select/states/run-state.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { State } from "../../select/types.js";
 import { recordsBetween } from "../store/load-indexes.js";
 import type { LevelStore } from "../store/level-store.js";

@@ -13,7 +13,7 @@ import type { ArchiveHeader } from "./archive-format.js";
 import { Backups } from "./backups.js";
 import { readConfiguration } from "../members/configuration.js";
 import type { NodeConfig } from "../config.js";
-import type { Host } from "../host.js";
+import type { Host } from "../replica-context.js";
 import type { Incoming } from "./incoming.js";
 import type { Install } from "./install.js";
 import { cutIndex, type Need } from "./kept-log.js";

@@ -2,7 +2,7 @@
  * Loads the indexes that the engine keeps in memory (pending states, parked demands and the lists of limits) from the records of a store.
  */
 import type { Machine } from "../../select/machine.js";
-import type { PendingRecord } from "../../select/pending.js";
+import type { PendingRecord } from "../../select/leases/pending.js";
 import type { Demand } from "../../select/types.js";
 import type { Store } from "../storage.js";
 

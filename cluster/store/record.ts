@@ -28,7 +28,7 @@ export const largeBytes = 1024;
 const pointerMark = 0xc1;
 const pointerBytes = 21;
 
-/** The name of the member that only a packed state has (select/packed.ts), in msgpack. */
+/** The name of the member that only a packed state has (select/states/packed.ts), in msgpack. */
 const packedName = Buffer.from(encode("packed"));
 const stateRoot = keys.state("");
 

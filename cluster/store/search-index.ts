@@ -9,8 +9,8 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { SlctError } from "../../protocol/errors.js";
-import { carrierPrefix } from "../../select/history.js";
-import { isFull } from "../../select/inspect/findings.js";
+import { carrierPrefix } from "../../select/states/history.js";
+import { isFull } from "../inspect/findings.js";
 import { keys } from "../../select/keys.js";
 import {
   anyLabel,
@@ -22,7 +22,7 @@ import {
   type StateChange,
   type Summary,
 } from "../../select/rows.js";
-import type { Deadline } from "../../select/timer.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import { statuses, type Chan, type State } from "../../select/types.js";
 import { StorageError } from "../disk/storage-error.js";
 import type { Rows, Search, Store } from "../storage.js";

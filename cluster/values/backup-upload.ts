@@ -4,8 +4,8 @@
  * The values of new entries go first, so a restore to the end of the log has them. The log does not wait for a store that
  * fails or is slow. Those values are copied later, like the ones that a search of all records finds.
  */
-import type { ObjectStore } from "../../objects/store.js";
-import { sizeOf } from "../../objects/transfer.js";
+import type { ObjectStore } from "../object-store/store.js";
+import { sizeOf } from "../object-store/transfer.js";
 import type { Key } from "../../protocol/large-values.js";
 import type { Entry } from "../../raft/types.js";
 import { forEachAhead } from "../backup/ahead.js";

@@ -5,7 +5,7 @@
  * endian), and then the first part. It is written last, so the copy is complete if it exists. Part N has the suffix `.N`.
  * The key ID in the name lets a list tell which copies need the new key.
  */
-import type { Download } from "../../objects/store.js";
+import type { Download } from "../object-store/store.js";
 import { keyText, type Key } from "../../protocol/large-values.js";
 import { DamageError } from "../backup/errors.js";
 import type { BackupFolder } from "../backup/folder.js";

@@ -1,7 +1,7 @@
 /**
  * The large values of one cluster in one store, as the sweep lists and deletes them, and its note there.
  */
-import type { ObjectStore } from "../../objects/store.js";
+import type { ObjectStore } from "../object-store/store.js";
 import type { Key } from "../../protocol/large-values.js";
 import { forEachAhead } from "../backup/ahead.js";
 import { copiesPrefix } from "../backup/names.js";

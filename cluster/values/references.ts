@@ -3,9 +3,9 @@
  * key is no reference.
  */
 import { isReference, keyMark, parseKey, type Key } from "../../protocol/large-values.js";
-import { isEnvelope } from "../../protocol/run.js";
+import { isEnvelope } from "../../runs/format/run.js";
 import { keys } from "../../select/keys.js";
-import { withoutParts } from "../../select/packed.js";
+import { withoutParts } from "../../select/states/packed.js";
 import type { Raw, State, Waiter } from "../../select/types.js";
 import { unpackedEntry } from "../requests/journal-packing.js";
 import { decodeRecord } from "../store/record.js";

@@ -2,8 +2,8 @@
  * Finds a large value in the places that may have it, and copies it with a check of its hash.
  */
 import { createHash } from "node:crypto";
-import { StoreError, type Download, type ObjectStore, type Upload } from "../../objects/store.js";
-import { transfer } from "../../objects/transfer.js";
+import { StoreError, type Download, type ObjectStore, type Upload } from "../object-store/store.js";
+import { transfer } from "../object-store/transfer.js";
 import type { Key } from "../../protocol/large-values.js";
 import { DamageError } from "../backup/errors.js";
 import { isMadeBy, objectName, ownName, valuesPrefixOf, type Owner } from "./names.js";

@@ -4,7 +4,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Logger } from "pino";
-import type { ObjectStore } from "../../objects/store.js";
+import type { ObjectStore } from "../object-store/store.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Key, SweepOut } from "../../protocol/large-values.js";
 import { BackupFolder } from "../backup/folder.js";

@@ -2,7 +2,7 @@
  * Gives a restored cluster its own objects of the values that earlier clusters have stored. It then needs nothing in their
  * folders, and its sweep deletes these values in time.
  */
-import { sizeOf, transfer } from "../../objects/transfer.js";
+import { sizeOf, transfer } from "../object-store/transfer.js";
 import type { Key } from "../../protocol/large-values.js";
 import { forEachAhead } from "../backup/ahead.js";
 import { isMadeBy, keyAt, objectName, ownName, type Owner } from "./names.js";

@@ -1,7 +1,7 @@
 /**
  * Writes and reads the objects of large values, as streams. It never looks into them.
  */
-import { StoreError, type ObjectStore } from "../../objects/store.js";
+import { StoreError, type ObjectStore } from "../object-store/store.js";
 import { SlctError } from "../../protocol/errors.js";
 import { keyText } from "../../protocol/large-values.js";
 import type { ValueStore } from "../node.js";

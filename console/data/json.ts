@@ -1,6 +1,6 @@
 /** JSON of users. `1.0` and long decimals are kept as raw JSON, which `JSON.stringify` writes unchanged. */
 import { isBytes, isReference } from "../../protocol/large-values.js";
-import { readableJson } from "../../protocol/value-text.js";
+import { readableJson } from "../../runs/views/value-text.js";
 
 const { rawJSON, isRawJSON } = JSON as { rawJSON?: (text: string) => unknown; isRawJSON?: (it: unknown) => boolean };
 

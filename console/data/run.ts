@@ -1,5 +1,5 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
-import { isEnd } from "../../protocol/summary.js";
+import { isEnd } from "../../runs/views/summary.js";
 import { runPath } from "../../protocol/paths.js";
 import {
   withStuckAsProblem,

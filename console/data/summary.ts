@@ -1,7 +1,7 @@
 /** Counts by status, and what all views know of the cluster: the findings. */
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { CountsOut, Status } from "../../protocol/answers.js";
+import type { CountsOut, Status } from "../../protocol/responses.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { scopesOf } from "../../protocol/frozen/names.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";

@@ -1,7 +1,7 @@
 /** Selects as Go code, JSON as a tree, and requests as commands. */
 import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
-import type { CaseOut } from "../../protocol/answers.js";
+import type { CaseOut } from "../../protocol/responses.js";
 import { isBytes, isReference } from "../../protocol/large-values.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { token } from "../data/session.js";

@@ -1,6 +1,6 @@
 /** Finds runs, states and channels by the beginning of their names. Enter opens the first. */
 import { useState } from "preact/hooks";
-import type { ChannelOut, StateOut } from "../../protocol/answers.js";
+import type { ChannelOut, StateOut } from "../../protocol/responses.js";
 import { pace, readList, startAt, useLive, type Get } from "../data/live.js";
 import { channelUrl, processUrl, searchUrl } from "../data/route.js";
 import { Channel, Process } from "./names.js";

@@ -1,7 +1,7 @@
 /** A large value or bytes: the size and the beginning, more of it on request, and a download. */
 import { useState } from "preact/hooks";
 import { isBytes, type Bytes, type Reference } from "../../protocol/large-values.js";
-import { byteCountText } from "../../protocol/value-text.js";
+import { byteCountText } from "../../runs/views/value-text.js";
 import { fromBase64 } from "../../sdk/values/bytes.js";
 import { excerpt } from "../data/json.js";
 import { requester } from "../data/session.js";

@@ -1,6 +1,6 @@
 /** Names, which are always links, and the wait line that joins them to a sentence. */
 import type { ComponentChild } from "preact";
-import type { Status } from "../../protocol/answers.js";
+import type { Status } from "../../protocol/responses.js";
 import type { PartyOut } from "../../protocol/inspection.js";
 import { channelUrl, processUrl } from "../data/route.js";
 import { Icon } from "./icon.js";

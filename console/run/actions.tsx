@@ -1,9 +1,9 @@
 /** What a person can do to runs. */
-import { askWaitMs } from "../../protocol/ask.js";
+import { askWaitMs } from "../../runs/format/ask.js";
 import { requestNameIn } from "../../protocol/names.js";
 import { runPath } from "../../protocol/paths.js";
 import type { AnsweredOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
-import { inboxesOf } from "../../protocol/waiting.js";
+import { inboxesOf } from "../../runs/views/waiting.js";
 import { unless } from "../../sdk/values/errors.js";
 import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";

@@ -1,5 +1,5 @@
 /** Turns the actions of an explanation into the buttons, links and advice of a page. Pure. */
-import type { Action } from "../../protocol/advice.js";
+import type { Action } from "../../runs/views/advice.js";
 
 export interface Page {
   /** The run or the state that the page shows. */

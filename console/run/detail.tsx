@@ -1,14 +1,14 @@
 /** All that is known of one record of a timeline. */
-import { itemsText } from "../../protocol/maps.js";
+import { itemsText } from "../../runs/format/maps.js";
 import { useState } from "preact/hooks";
 import { statePath } from "../../protocol/paths.js";
-import { tokensText } from "../../protocol/timeline-tokens.js";
+import { tokensText } from "../../runs/views/timeline-tokens.js";
 import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
-import { isOpen } from "../../protocol/time-spent.js";
-import { titleOf } from "../../protocol/trace.js";
-import { readableJson } from "../../protocol/value-text.js";
-import { caseText } from "../../protocol/waiting.js";
+import { isOpen } from "../../runs/views/time-spent.js";
+import { titleOf } from "../../runs/format/trace.js";
+import { readableJson } from "../../runs/views/value-text.js";
+import { caseText } from "../../runs/views/waiting.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl } from "../data/route.js";

@@ -1,11 +1,11 @@
 /** Draws the explanation of a run or a state: its sentences, and its actions as buttons and links. */
 import type { ComponentChild } from "preact";
-import type { Explanation } from "../../protocol/explanation.js";
+import type { Explanation } from "../../runs/views/explanation.js";
 import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { runPath } from "../../protocol/paths.js";
-import type { Phrase, Time } from "../../protocol/phrase.js";
+import type { Phrase, Time } from "../../runs/views/phrase.js";
 import { withStuckAsProblem, type RunOut, type RunsOut } from "../../protocol/runs.js";
-import type { Blocker } from "../../protocol/situation.js";
+import type { Blocker } from "../../runs/views/situation.js";
 import { findBlockers } from "../../sdk/client/blockers.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { processUrl, runsUrl, runUrl } from "../data/route.js";

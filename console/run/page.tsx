@@ -1,8 +1,8 @@
 /** The page of one run. */
 import { useEffect, useState } from "preact/hooks";
-import { isProcessData } from "../../protocol/format.js";
+import { isProcessData } from "../../runs/format/format.js";
 import { runPath, statePath } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl, runUrl, stateUrl } from "../data/route.js";

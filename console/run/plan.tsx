@@ -1,5 +1,5 @@
 /** The question before a repair. It shows the dry run, and makes the repair only if that is still true. */
-import { effectSentences, owedSentences } from "../../protocol/repair-text.js";
+import { effectSentences, owedSentences } from "../../runs/views/repair-text.js";
 import type { AgainOut, RetryOut } from "../../protocol/runs.js";
 import { cell } from "../data/cell.js";
 import { question } from "../parts/dialog.js";

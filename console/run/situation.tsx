@@ -1,5 +1,5 @@
 /** The top of a run's page: what the run does now or why it has stopped, what helps, and with whom it waits. */
-import { explain } from "../../protocol/explanation.js";
+import { explain } from "../../runs/views/explanation.js";
 import { channelPath, statePath } from "../../protocol/paths.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { ownerOf } from "../../protocol/names.js";

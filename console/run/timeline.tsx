@@ -1,8 +1,8 @@
 /** The timeline of a run: one page of it as a waterfall, the chosen record beside it, and the values of the run below. */
 import { useRef } from "preact/hooks";
-import { tokensOf, tokensText } from "../../protocol/timeline-tokens.js";
+import { tokensOf, tokensText } from "../../runs/views/timeline-tokens.js";
 import type { RunOut, TimelineOut } from "../../protocol/runs.js";
-import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../protocol/time-spent.js";
+import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../runs/views/time-spent.js";
 import type { SlctError } from "../../sdk/client.js";
 import { route, setQuery } from "../data/route.js";
 import { theEnd, type Followed, type Place } from "../data/run.js";

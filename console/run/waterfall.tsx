@@ -1,9 +1,9 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
-import { itemsText } from "../../protocol/maps.js";
+import { itemsText } from "../../runs/format/maps.js";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { tokensText } from "../../protocol/timeline-tokens.js";
-import { placeText } from "../../protocol/waiting.js";
-import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "../../protocol/time-spent.js";
+import { tokensText } from "../../runs/views/timeline-tokens.js";
+import { placeText } from "../../runs/views/waiting.js";
+import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "../../runs/views/time-spent.js";
 import type { Row } from "../timeline/rows.js";
 import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
 import { Icon } from "../parts/icon.js";

@@ -1,5 +1,5 @@
 /** What a record is called. */
-import { repairText } from "../../protocol/repair.js";
+import { repairText } from "../../runs/format/repair.js";
 import type { RecordOut } from "../../protocol/runs.js";
 
 export function nameOf({ Name, Kind, Step }: Pick<RecordOut, "Name" | "Kind" | "Step">): string {

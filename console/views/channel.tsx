@@ -1,6 +1,6 @@
 /** One channel: senders, places and receivers, and what has passed through it. */
 import { channelPath } from "../../protocol/paths.js";
-import type { ChannelOut } from "../../protocol/answers.js";
+import type { ChannelOut } from "../../protocol/responses.js";
 import { isSlctError } from "../../sdk/client.js";
 import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
 import { pace, useLive, type Get } from "../data/live.js";

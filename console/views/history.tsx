@@ -1,7 +1,7 @@
 /** The history of a state: its last changes. */
 import { useState } from "preact/hooks";
 import { statePath } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
 import { Icon, type Glyph } from "../parts/icon.js";

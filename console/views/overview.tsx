@@ -1,6 +1,6 @@
 /** Whether anything needs a person, and how the cluster does. */
 import { useRef } from "preact/hooks";
-import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
+import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
 import { backupText } from "../../protocol/backup.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";

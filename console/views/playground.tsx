@@ -1,6 +1,6 @@
 /** Runs one select on the cluster, and shows it as code and as a request. */
 import { useEffect, useState } from "preact/hooks";
-import type { ResultOut } from "../../protocol/answers.js";
+import type { ResultOut } from "../../protocol/responses.js";
 import { readJson } from "../data/json.js";
 import { route, setQuery } from "../data/route.js";
 import { post } from "../data/session.js";

@@ -1,5 +1,5 @@
 /** What fires next: timers and schedules. */
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { messageName, prefixOf, scheduleName } from "../../protocol/names.js";
 import { schedules, type Timetable } from "../../sdk/schedules.js";

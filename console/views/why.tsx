@@ -1,10 +1,10 @@
 /** The top of a state's page: why it does not go on, and what helps. */
-import type { StateOut } from "../../protocol/answers.js";
-import { explain } from "../../protocol/explanation.js";
-import { isProcessData } from "../../protocol/format.js";
+import type { StateOut } from "../../protocol/responses.js";
+import { explain } from "../../runs/views/explanation.js";
+import { isProcessData } from "../../runs/format/format.js";
 import type { WhyOut } from "../../protocol/inspection.js";
-import { runOf } from "../../protocol/run.js";
-import { awaitedText } from "../../protocol/waiting.js";
+import { runOf } from "../../runs/format/run.js";
+import { awaitedText } from "../../runs/views/waiting.js";
 import { useFinding } from "../data/summary.js";
 import { Explained, useBlockers, waitLine } from "../run/explanation.js";
 

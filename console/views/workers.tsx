@@ -1,5 +1,5 @@
 /** The queues of runs, their limits, and the workers that poll them. */
-import type { StatesOut } from "../../protocol/answers.js";
+import type { StatesOut } from "../../protocol/responses.js";
 import { boundText, rulePrefix, isOfLimit, type Bound } from "../../protocol/frozen/limits.js";
 import { ruleIn, type Rule } from "../../protocol/limits.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";

@@ -12,7 +12,7 @@ PAGE = ROOT / "docs/reference/python.md"
 
 
 def test_the_page_is_up_to_date():
-    done = subprocess.run([sys.executable, ROOT / "scripts/reference/python_page.py"], capture_output=True)
+    done = subprocess.run([sys.executable, ROOT / "tools/reference/python_page.py"], capture_output=True)
     assert done.returncode == 0, done.stderr.decode()
     if os.environ.get("REWRITE") == "1":
         PAGE.write_bytes(done.stdout)

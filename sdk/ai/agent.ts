@@ -4,10 +4,10 @@
  * This is process code. Runs that are under way replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolSet } from "ai";
-import { catchUp } from "../process/catch-up.js";
-import type { ProcessContext, StepContext } from "../process/context.js";
-import { isOutcome } from "../process/thrown.js";
-import type { OwnContext } from "../process/instance.js";
+import { catchUp } from "../workflow/catch-up.js";
+import type { ProcessContext, StepContext } from "../workflow/context.js";
+import { isOutcome } from "../workflow/thrown.js";
+import type { OwnContext } from "../workflow/instance.js";
 import { limitMs } from "../values/duration.js";
 import { repairOf } from "./approval.js";
 import { CallIds, withOwnIds } from "./call-ids.js";

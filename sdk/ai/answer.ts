@@ -6,7 +6,7 @@
 import type { UIMessageChunk } from "ai";
 import { inboxChannel } from "../../protocol/names.js";
 import type { RunOut } from "../../protocol/runs.js";
-import { supersedes } from "../../protocol/streams.js";
+import { supersedes } from "../../runs/format/streams.js";
 import type { Client } from "../client.js";
 import { callEndedBy, Chunks, withoutVoid, type Turn, type Value } from "./chunks.js";
 import { agentSteps, approvalInbox } from "./names.js";

@@ -2,9 +2,9 @@
  * Asks a person whether a tool call may run: a select between an inbox and a timer.
  */
 import type { UIMessageChunk } from "ai";
-import type { Json } from "../../protocol/answers.js";
-import type { ProcessContext, StepContext } from "../process/context.js";
-import type { OwnContext } from "../process/instance.js";
+import type { Json } from "../../protocol/responses.js";
+import type { ProcessContext, StepContext } from "../workflow/context.js";
+import type { OwnContext } from "../workflow/instance.js";
 import { isRecord } from "../values/options.js";
 import { rememberAsked, withSuffix } from "./call-ids.js";
 import { agentSteps, approvalInbox } from "./names.js";

@@ -6,8 +6,8 @@
  * random suffix. The ID is stored with the tool and the input in the answer of the model, and never changes.
  */
 import { randomHex } from "../client/request.js";
-import type { ProcessContext } from "../process/context.js";
-import type { Instance, OwnContext } from "../process/instance.js";
+import type { ProcessContext } from "../workflow/context.js";
+import type { Instance, OwnContext } from "../workflow/instance.js";
 import type { Call } from "./types.js";
 
 /** `p.vars` outlives the iterations of a loop. */

@@ -2,7 +2,7 @@
  * Turns the values of the stream `ui` into the chunks that a page gets: one message that always has a proper end. No I/O.
  */
 import type { UIMessageChunk } from "ai";
-import { supersedes } from "../../protocol/streams.js";
+import { supersedes } from "../../runs/format/streams.js";
 import type { Published } from "../client.js";
 import { agentSteps, pieceType } from "./names.js";
 import { answerId } from "./posts.js";

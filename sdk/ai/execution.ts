@@ -4,8 +4,8 @@
  */
 import { filterActiveTools, jsonSchema, streamText } from "ai";
 import type { LanguageModel, Telemetry, TextStreamPart, Tool, ToolExecutionOptions, ToolSet } from "ai";
-import { catchUp } from "../process/catch-up.js";
-import type { StepContext } from "../process/context.js";
+import { catchUp } from "../workflow/catch-up.js";
+import type { StepContext } from "../workflow/context.js";
 import { Failure } from "../values/errors.js";
 import { inputFor } from "./calls.js";
 import { contextError } from "./model-errors.js";

@@ -4,7 +4,7 @@
  * Errors of providers carry the URL, the request's body and the answer's headers. Only a status and a short message are
  * kept, and no cause.
  */
-import type { StepContext } from "../process/context.js";
+import type { StepContext } from "../workflow/context.js";
 import { Failure, hideSecrets, isLasting } from "../values/errors.js";
 import { isRecord } from "../values/options.js";
 

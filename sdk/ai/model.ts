@@ -4,7 +4,7 @@
  */
 import { streamText, toUIMessageChunk } from "ai";
 import type { LanguageModelUsage, StepResult, TextStreamPart, ToolSet } from "ai";
-import type { StepContext } from "../process/context.js";
+import type { StepContext } from "../workflow/context.js";
 import { Failure } from "../values/errors.js";
 import type { CallIds } from "./call-ids.js";
 import { callsOf } from "./calls.js";

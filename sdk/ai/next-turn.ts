@@ -2,10 +2,10 @@
  * Starts the next turn of a chat: it ends the last one, and adds its answer and the user's message to the history.
  */
 import type { UIMessage } from "ai";
-import type { Json } from "../../protocol/answers.js";
-import { edited, type Edit, type HistoryLink, type Message } from "../../protocol/history.js";
+import type { Json } from "../../protocol/responses.js";
+import { edited, type Edit, type HistoryLink, type Message } from "../../runs/format/history.js";
 import { valueBytesMax, type Escaped } from "../../protocol/large-values.js";
-import { isEnd, type Seen } from "../../protocol/summary.js";
+import { isEnd, type Seen } from "../../runs/views/summary.js";
 import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../client/histories.js";
 import { isSlctError, unless } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
@@ -65,7 +65,7 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
   if (last) await stopIfRevived(chat, last);
 }
 
-/** A repair may have revived the turn just before it got its successor. runs/rewind/later-turns.ts refuses later ones. */
+/** A repair may have revived the turn just before it got its successor. runs/requests/rewind/later-turns.ts refuses later ones. */
 async function stopIfRevived(chat: Chat, turn: Turn): Promise<void> {
   const run = await chat.client.getRun(turn.runId, { values: "none", signal: chat.signal }).catch(unless("not_found"));
   if (run && !isEnd(run.Status)) await stop(chat, turn);

@@ -1,7 +1,7 @@
 /**
  * What a model call notes for the timeline.
  */
-import type { Path, StepNotes, StepSummary } from "../../protocol/run.js";
+import type { Path, StepNotes, StepSummary } from "../../runs/format/run.js";
 import type { Answer } from "./types.js";
 
 /** A model call shows its tokens, and `{ text, calls, reasoning }` without the empty ones. */

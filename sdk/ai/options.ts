@@ -2,8 +2,8 @@
  * What `runAgent` takes and returns, and the check of its options.
  */
 import type { FinishReason, LanguageModel, ModelMessage, OutputInterface, streamText, ToolSet, UIMessage } from "ai";
-import type { StepOptions } from "../process/context.js";
-import { stepKinds } from "../process/options.js";
+import type { StepOptions } from "../workflow/context.js";
+import { stepKinds } from "../workflow/options.js";
 import type { Duration } from "../values/duration.js";
 import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../values/options.js";
 import { callable, flag, record, required, text, timeLimit, type KindsOf } from "../values/options.js";

@@ -3,7 +3,7 @@
  * intact on that way, and tell which other values would change.
  */
 import type { ModelMessage } from "ai";
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { toBase64 } from "../values/bytes.js";
 import { isUnsafe } from "../values/excerpt.js";
 import { isDate } from "../values/json.js";

@@ -2,8 +2,8 @@
  * Models and tools decide the size of what the steps of an agent return. A result that is too large fails its step, and so
  * does not pause the run.
  */
-import type { StepContext } from "../process/context.js";
-import { excessOf } from "../process/room.js";
+import type { StepContext } from "../workflow/context.js";
+import { excessOf } from "../workflow/room.js";
 import { Failure } from "../values/errors.js";
 import { store } from "../values/json.js";
 

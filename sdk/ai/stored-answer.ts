@@ -3,9 +3,9 @@
  * has the first, and the journal of the run has the second.
  */
 import { isToolUIPart, readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
-import { errorOf, readAs } from "../../protocol/format.js";
-import { stepNameIn } from "../../protocol/operation.js";
-import type { JournalEntry } from "../../protocol/run.js";
+import { errorOf, readAs } from "../../runs/format/format.js";
+import { stepNameIn } from "../../runs/format/operation.js";
+import type { JournalEntry } from "../../runs/format/run.js";
 import { publishedSoFar } from "./answer.js";
 import { Chunks, type Turn } from "./chunks.js";
 import { isRefusal } from "./model-errors.js";

@@ -2,10 +2,10 @@
  * Reads what the journal of a turn has of its tool calls. The stream can lack a result, because a further step publishes it.
  */
 import type { UIMessageChunk } from "ai";
-import type { Json } from "../../protocol/answers.js";
-import { closedChannelOf, errorOf, readAs } from "../../protocol/format.js";
-import { stepNameIn } from "../../protocol/operation.js";
-import type { JournalEntry, Stored } from "../../protocol/run.js";
+import type { Json } from "../../protocol/responses.js";
+import { closedChannelOf, errorOf, readAs } from "../../runs/format/format.js";
+import { stepNameIn } from "../../runs/format/operation.js";
+import type { JournalEntry, Stored } from "../../runs/format/run.js";
 import type { Client } from "../client.js";
 import { codingOf, serviceOf, type Access } from "../client/access.js";
 import { journalOf, seeTurn } from "../client/histories.js";

@@ -5,8 +5,8 @@
  * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
 import type { Tool, UIMessageChunk } from "ai";
-import type { ProcessContext, StepContext } from "../process/context.js";
-import type { OwnContext } from "../process/instance.js";
+import type { ProcessContext, StepContext } from "../workflow/context.js";
+import type { OwnContext } from "../workflow/instance.js";
 import { toBase64 } from "../values/bytes.js";
 import { limitMs } from "../values/duration.js";
 import { Failure, isSlctError } from "../values/errors.js";

@@ -5,10 +5,10 @@
  * with the same number only one succeeds, so the turns have one order. The label `turn` has the page's name for the turn.
  */
 import type { UIMessage } from "ai";
-import type { Json, StateOut } from "../../protocol/answers.js";
-import { isHistoryLink, type HistoryLink, type Message } from "../../protocol/history.js";
-import { returnedIn } from "../../protocol/run.js";
-import { isEnd, type Seen } from "../../protocol/summary.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
+import { isHistoryLink, type HistoryLink, type Message } from "../../runs/format/history.js";
+import { returnedIn } from "../../runs/format/run.js";
+import { isEnd, type Seen } from "../../runs/views/summary.js";
 import type { StartOptions } from "../client.js";
 import { codingOf } from "../client/access.js";
 import { seeTurn } from "../client/histories.js";

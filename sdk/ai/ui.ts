@@ -5,10 +5,10 @@
  * already, and has a step of its own: see {@link announce}.
  */
 import type { UIMessageChunk } from "ai";
-import type { Json } from "../../protocol/answers.js";
-import type { StepNotes } from "../../protocol/run.js";
-import { catchUp } from "../process/catch-up.js";
-import type { ProcessContext, StepContext } from "../process/context.js";
+import type { Json } from "../../protocol/responses.js";
+import type { StepNotes } from "../../runs/format/run.js";
+import { catchUp } from "../workflow/catch-up.js";
+import type { ProcessContext, StepContext } from "../workflow/context.js";
 import { survey } from "../values/size.js";
 import { agentSteps, pieceType, readsHistories } from "./names.js";
 import { plain } from "./plain.js";

@@ -2,7 +2,7 @@
  * What the calls about runs are built on.
  */
 import type { TokenOut } from "../../protocol/inspection.js";
-import type { JournalIndexes, Service } from "../../runs/service.js";
+import type { JournalIndexes, Service } from "../../runs/requests/service.js";
 import { codecForAll, decode, type Codecs } from "../values/codec.js";
 import { write, writeShared, type Coding } from "../values/coding.js";
 import { SlctError } from "../values/errors.js";

@@ -3,11 +3,11 @@
  *
  * The command and the console use it. It reads only the nearest runs one by one, and leaves out what the token may not read.
  */
-import { ownProblemOf } from "../../protocol/advice.js";
+import { ownProblemOf } from "../../runs/views/advice.js";
 import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
 import { typeOf } from "../../protocol/names.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
-import type { Blocker } from "../../protocol/situation.js";
+import type { Blocker } from "../../runs/views/situation.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 
 /** Both give undefined for a refusal. */

@@ -1,7 +1,7 @@
 /**
  * Calls of `/channel` and `/select`: channels, and sends, receives and selects without a state.
  */
-import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
+import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/responses.js";
 import { readSelected, recv, send, type Case, type CaseOptions, type Cases, type Selected } from "../values/cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
 import type { Codecs } from "../values/codec.js";

@@ -10,11 +10,11 @@ import { anyText, anything, atLeast, callable, count, duration, either, flag, gr
 import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
 import { carriedBy, isRecord, problemsOf, shown, slipsOf, warningsAbout } from "../values/options.js";
 import type { Kinds, KindsOf } from "../values/options.js";
-import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
+import type { CancelOptions, ResultOptions, StartOptions } from "./workflows.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
 import type { RepairOptions, ResetOptions, SettleOptions } from "./repairs.js";
-import { actions, noForce } from "../../runs/bulk.js";
+import { actions, noForce } from "../../runs/requests/bulk.js";
 import type { RetryRunOptions } from "./retries.js";
 import type {
   ChangeRunsOptions,
@@ -25,7 +25,7 @@ import type {
   TimelineOptions,
 } from "./runs.js";
 import { runStatuses, statusFilters } from "../../protocol/runs.js";
-import { valueModes } from "../../protocol/timeline.js";
+import { valueModes } from "../../runs/views/timeline.js";
 import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
 import type { SubscribeOptions } from "./streams.js";
 import type { RetryOptions, TransportOptions } from "./transport.js";

@@ -3,7 +3,7 @@
  *
  * The stream uses the WHATWG event-stream format (server-sent events).
  */
-import type { EventOut, EventsOut, ProblemOut } from "../../protocol/answers.js";
+import type { EventOut, EventsOut, ProblemOut } from "../../protocol/responses.js";
 import { sleep } from "./clock.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import type { Duration } from "../values/duration.js";

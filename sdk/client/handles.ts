@@ -1,7 +1,7 @@
 /**
  * The handle of a run: the verbs of the client for one ID, with the types of its workflow.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import type { RetryOut, RunOut } from "../../protocol/runs.js";
 import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
 import { unless } from "../values/errors.js";
@@ -10,7 +10,7 @@ import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type 
 import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
 import type { AskOptions, StartAndTellOptions, TellOptions } from "./inboxes.js";
-import type { CancelOptions, ProcessCalls, ResultOptions, StartOptions, VarsOptions } from "./processes.js";
+import type { CancelOptions, ProcessCalls, ResultOptions, StartOptions, VarsOptions } from "./workflows.js";
 import type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
 import type { RetryRunOptions } from "./retries.js";

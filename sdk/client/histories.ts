@@ -1,14 +1,14 @@
 /**
- * The requests about the history of a chat, and about the stored form of its turns. protocol/history.ts has the
+ * The requests about the history of a chat, and about the stored form of its turns. runs/format/history.ts has the
  * format.
  */
-import type { BufferOut } from "../../protocol/answers.js";
-import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../protocol/history.js";
+import type { BufferOut } from "../../protocol/responses.js";
+import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../runs/format/history.js";
 import { channelPath } from "../../protocol/paths.js";
-import type { JournalEntry } from "../../protocol/run.js";
-import type { Seen } from "../../protocol/summary.js";
-import { historyPage } from "../../runs/history.js";
-import { get, journalPages, seeRun, withInput } from "../../runs/states.js";
+import type { JournalEntry } from "../../runs/format/run.js";
+import type { Seen } from "../../runs/views/summary.js";
+import { historyPage } from "../../runs/requests/history.js";
+import { get, journalPages, seeRun, withInput } from "../../runs/requests/states.js";
 import { write } from "../values/coding.js";
 import { unless } from "../values/errors.js";
 import type { ReadPage } from "../values/histories.js";

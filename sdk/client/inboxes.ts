@@ -1,13 +1,13 @@
 /**
  * Signals and requests of a client: it checks a value with its schema, and sends it to a run.
  */
-import { withRestart } from "../../protocol/start.js";
-import type { Json } from "../../protocol/answers.js";
-import { askWaitMs, type Answer } from "../../protocol/ask.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
-import { ask } from "../../runs/ask.js";
-import { startAndTell } from "../../runs/start-and-tell.js";
-import { tell, type Message } from "../../runs/tell.js";
+import { withRestart } from "../../runs/format/start.js";
+import type { Json } from "../../protocol/responses.js";
+import { askWaitMs, type Answer } from "../../runs/format/ask.js";
+import type { ProcessHeaders } from "../../runs/format/run.js";
+import { ask } from "../../runs/requests/ask.js";
+import { startAndTell } from "../../runs/requests/start-and-tell.js";
+import { tell, type Message } from "../../runs/requests/tell.js";
 import { validateStored } from "../values/channel.js";
 import { readMessage } from "../values/coding.js";
 import { limitMs, type Duration } from "../values/duration.js";

@@ -1,7 +1,7 @@
 /**
  * The routes `/value`, through which a client reaches the store of the nodes. So a program needs no credentials for it.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { isReference, type Reference, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
 import type { Codecs } from "../values/codec.js";
 import { decodeValues } from "../values/encoded-values.js";

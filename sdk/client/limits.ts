@@ -10,10 +10,10 @@ import {
   predicted,
   readDefinitions,
   removeDefinition,
-} from "../../runs/definitions.js";
-import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";
-import type { Service } from "../../runs/service.js";
-import { listTakeLimits, setTakeLimit } from "../../runs/take-limits.js";
+} from "../../runs/requests/definitions.js";
+import { declareLimits, limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
+import type { Service } from "../../runs/requests/service.js";
+import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
 import { withTake, type Spawn } from "../values/start.js";
 import { serviceOf, type Access } from "./access.js";
 import type { CallOptions, ReadOptions } from "./request.js";

@@ -1,7 +1,7 @@
 /**
  * Calls about the cluster itself: nodes, members, workers, health, metrics, backup.
  */
-import type { ClusterOut, Json, LeasesOut } from "../../protocol/answers.js";
+import type { ClusterOut, Json, LeasesOut } from "../../protocol/responses.js";
 import type { CallOptions, MutationOptions, Requester } from "./request.js";
 import type * as web from "../values/web.js";
 

@@ -2,11 +2,11 @@
  * Keeps a client from uploading a plain value for a run whose definition requires a codec. A node refuses such a value only after
  * its upload, and the store would then keep it.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { codecRequiredText, newestOf } from "../../protocol/definitions.js";
 import { inlineBytesMax } from "../../protocol/large-values.js";
 import { typeOf } from "../../protocol/names.js";
-import { knownDefinitions } from "../../runs/definitions.js";
+import { knownDefinitions } from "../../runs/requests/definitions.js";
 import { utf8Length } from "../values/bytes.js";
 import { codecForAll } from "../values/codec.js";
 import { SlctError } from "../values/errors.js";

@@ -1,7 +1,7 @@
 /**
  * Turns answers with an error status into errors.
  */
-import type { ProblemOut } from "../../protocol/answers.js";
+import type { ProblemOut } from "../../protocol/responses.js";
 import { SlctError, hideSecrets } from "../values/errors.js";
 import type { Answer, Head } from "./exchange.js";
 import type { Namespace } from "./namespace.js";

@@ -2,13 +2,13 @@
  * Calls that repair a run under its own ID. They use runs/ in the client, because only a client has the codecs.
  */
 import type { RetryOut } from "../../protocol/runs.js";
-import type { Completion } from "../../protocol/run.js";
-import type * as repair from "../../runs/repair.js";
-import { reset } from "../../runs/reset.js";
-import { resumeRun } from "../../runs/resume.js";
-import { continueCancelled, type ChildrenOutcome, type Wanted } from "../../runs/rewind/cancelled-children.js";
-import { settle } from "../../runs/settle.js";
-import { checkChange } from "../../runs/states.js";
+import type { Completion } from "../../runs/format/run.js";
+import type * as repair from "../../runs/requests/repair.js";
+import { reset } from "../../runs/requests/reset.js";
+import { resumeRun } from "../../runs/requests/resume.js";
+import { continueCancelled, type ChildrenOutcome, type Wanted } from "../../runs/requests/rewind/cancelled-children.js";
+import { settle } from "../../runs/requests/settle.js";
+import { checkChange } from "../../runs/requests/states.js";
 import type { Codecs } from "../values/codec.js";
 import { SlctError, writeError } from "../values/errors.js";
 import { store } from "../values/json.js";

@@ -1,11 +1,11 @@
 /**
  * `client.retry`: continues failed runs, one or all that pass a filter.
  */
-import { isDoneData } from "../../protocol/format.js";
-import { isHiddenFrom } from "../../protocol/internal.js";
-import { retriedRun } from "../../protocol/owed.js";
-import { retryOrTryNow } from "../../runs/try-now.js";
-import { checkChange } from "../../runs/states.js";
+import { isDoneData } from "../../runs/format/format.js";
+import { isHiddenFrom } from "../../runs/format/internal.js";
+import { retriedRun } from "../../runs/format/owed.js";
+import { retryOrTryNow } from "../../runs/requests/try-now.js";
+import { checkChange } from "../../runs/requests/states.js";
 import { decode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";

@@ -13,14 +13,14 @@ import type {
   RunStatusFilter,
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
-import { changeRuns, type Action } from "../../runs/bulk.js";
-import { fork, previewFork } from "../../runs/fork.js";
-import { listRuns } from "../../runs/list.js";
-import { isReached, readRun } from "../../runs/read.js";
-import { retryOrTryNow } from "../../runs/try-now.js";
-import type { Service } from "../../runs/service.js";
-import { checkChange } from "../../runs/states.js";
-import { readTimeline } from "../../runs/timeline.js";
+import { changeRuns, type Action } from "../../runs/requests/bulk.js";
+import { fork, previewFork } from "../../runs/requests/fork.js";
+import { listRuns } from "../../runs/requests/list.js";
+import { isReached, readRun } from "../../runs/requests/read.js";
+import { retryOrTryNow } from "../../runs/requests/try-now.js";
+import type { Service } from "../../runs/requests/service.js";
+import { checkChange } from "../../runs/requests/states.js";
+import { readTimeline } from "../../runs/requests/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { decodeValues } from "../values/encoded-values.js";
 import { unless } from "../values/errors.js";

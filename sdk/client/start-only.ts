@@ -6,7 +6,7 @@
  */
 import type { TokenOut } from "../../protocol/inspection.js";
 import { runPath } from "../../protocol/paths.js";
-import { isEnvelope, taskOf, type RunningData } from "../../protocol/run.js";
+import { isEnvelope, taskOf, type RunningData } from "../../runs/format/run.js";
 import type { StartBody } from "../../protocol/runs.js";
 import { checked } from "../values/channel.js";
 import { isSlctError, SlctError } from "../values/errors.js";

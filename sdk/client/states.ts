@@ -3,10 +3,10 @@
  *
  * Bodies and answers are those of the API (docs/api/reference.md). Options have the SDK's durations instead of seconds.
  */
-import { journalPages, type JournalService } from "../../runs/states.js";
+import { journalPages, type JournalService } from "../../runs/requests/states.js";
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
-import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/answers.js";
-import type { CountsOut, Json, StateOut, StatesOut, Status } from "../../protocol/answers.js";
+import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/responses.js";
+import type { CountsOut, Json, StateOut, StatesOut, Status } from "../../protocol/responses.js";
 import { writeServes } from "../../protocol/serves.js";
 import type { Duration } from "../values/duration.js";
 import { unless, SlctError } from "../values/errors.js";

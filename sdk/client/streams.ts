@@ -1,13 +1,13 @@
 /**
- * Reads what the steps of a run publish. protocol/streams.ts has the format.
+ * Reads what the steps of a run publish. runs/format/streams.ts has the format.
  */
 import { runPath } from "../../protocol/paths.js";
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { partOf, resultChannel } from "../../protocol/frozen/names.js";
 import { streamChannel } from "../../protocol/names.js";
-import { batchMax, type Batch } from "../../protocol/run.js";
-import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../protocol/streams.js";
-import type { Provenance, StreamOut, StreamValueOut } from "../../protocol/streams.js";
+import { batchMax, type Batch } from "../../runs/format/run.js";
+import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../runs/format/streams.js";
+import type { Provenance, StreamOut, StreamValueOut } from "../../runs/format/streams.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";

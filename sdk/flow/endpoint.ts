@@ -12,7 +12,7 @@ import type { Duration } from "../values/duration.js";
 import { Failure } from "../values/errors.js";
 import { checkProcessName, type ProcessRef } from "../values/reference.js";
 import { storedLimits, type Activity } from "../library/activity.js";
-import type { RetryPolicy } from "../process/context.js";
+import type { RetryPolicy } from "../workflow/context.js";
 import type { StepInput } from "./message.js";
 
 /**

@@ -1,22 +1,22 @@
 /**
  * Calls about flows: run, inspect and change them, and save them under names.
  */
-import type { Json, StateOut } from "../../protocol/answers.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, SlctError, unless } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
 import { processId } from "../values/reference.js";
-import { startSelect } from "../../protocol/run.js";
-import type { ResultOptions } from "../client/processes.js";
+import { startSelect } from "../../runs/format/run.js";
+import type { ResultOptions } from "../client/workflows.js";
 import { object } from "../library/object.js";
-import type { AnyProcess } from "../process/definition.js";
-import { commandProcess, commandRef, flowProcess, flowRef, type FlowInput, type FlowOutput } from "./flow-process.js";
+import type { AnyProcess } from "../workflow/definition.js";
+import { commandProcess, commandRef, flowProcess, flowRef, type FlowInput, type FlowOutput } from "./flow-workflow.js";
 import { beginningWith, checkGraph, noStep } from "./graph.js";
 import { messageData, readMessage, type Header, type Message } from "./message.js";
 import type { Command } from "./commands.js";
 import type { FlowStatus } from "./status.js";
-import { stepProcess, type CallOptions } from "./step-process.js";
+import { stepProcess, type CallOptions } from "./step-workflow.js";
 import { checkId, checkSteps, readSaved, readStep, type Flow, type FlowStep } from "./step.js";
 
 /** Options of one execution of a flow. */

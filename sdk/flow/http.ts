@@ -5,7 +5,7 @@
  * redirect: followed, a POST would become a GET of another page.
  */
 import { Failure, SlctError } from "../values/errors.js";
-import type { StepContext } from "../process/context.js";
+import type { StepContext } from "../workflow/context.js";
 import { inputText, type Header, type MessageData, type StepInputData } from "./message.js";
 import type * as web from "../values/web.js";
 

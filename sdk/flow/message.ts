@@ -4,10 +4,10 @@
  * The body stays the JSON text that arrived until somebody needs its value. So between two HTTP endpoints it does not
  * change, not even the digits of `1.0` or the order of keys.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { validate, type StandardSchema } from "../values/channel.js";
 import { Failure } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
+import type { WrittenError } from "../../runs/format/run.js";
 
 /** Names and values that go along with a message, for example a trace ID. */
 export type Header = Readonly<Record<string, string>>;

@@ -4,8 +4,8 @@
  * No I/O. The functions change the {@link FlowRun} that they get, which the process keeps as the carry of its loop.
  */
 import { Failure, readError, writeError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import { traceIn, withoutTrace } from "../../protocol/trace.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import { traceIn, withoutTrace } from "../../runs/format/trace.js";
 import { noStep } from "./graph.js";
 import { bytesOf, type Answer, type MessageData, type StoredInput } from "./message.js";
 import type { FlowStatus } from "./status.js";

@@ -1,7 +1,7 @@
 /**
  * Steps and flows as plain data, which can be saved, sent and changed.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { Failure } from "../values/errors.js";
 import { endpointOf, type Endpoint, type EndpointLike } from "./endpoint.js";
 import { checkGraph, stepsMax } from "./graph.js";

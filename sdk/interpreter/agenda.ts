@@ -3,11 +3,11 @@
  *
  * When the code has thrown, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
  */
-import type { Json, ResultOut } from "../../protocol/answers.js";
-import type { WaitEntry } from "../../protocol/format.js";
-import { readAs, readEntry } from "../../protocol/format.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
+import type { WaitEntry } from "../../runs/format/format.js";
+import { readAs, readEntry } from "../../runs/format/format.js";
 import { isInboxOf, isPrivateTo } from "../../protocol/names.js";
-import { isOwedMark } from "../../protocol/owed.js";
+import { isOwedMark } from "../../runs/format/owed.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import {
@@ -18,8 +18,8 @@ import {
   readRetrySelect,
   startSelect,
   type JournalEntry,
-} from "../../protocol/run.js";
-import { interruptionError } from "../../protocol/start.js";
+} from "../../runs/format/run.js";
+import { interruptionError } from "../../runs/format/start.js";
 import { readError, writeError } from "../values/errors.js";
 import { decidesAgain, entryForCode, resultForCode } from "./added-cases.js";
 import { unaskedStep } from "./begun.js";
@@ -31,7 +31,7 @@ import { inEventOrder, postponesTimer } from "./event-order.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
-import { addLoad, makeRoom } from "./portions.js";
+import { addLoad, makeRoom } from "./partial-commits.js";
 import { newSelects } from "./selects.js";
 import {
   endOperation,

@@ -13,8 +13,8 @@
  * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
  */
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { stepNameIn } from "../../protocol/operation.js";
-import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../protocol/run.js";
+import { stepNameIn } from "../../runs/format/operation.js";
+import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../runs/format/run.js";
 import { begunOf } from "./notes.js";
 import type { Named, OpenStep } from "./open.js";
 import type { MayHaveBegun, Origin, Run } from "./run.js";

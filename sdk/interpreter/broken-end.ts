@@ -5,14 +5,14 @@
  * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may have had
  * something to undo, the run owes that, and a retry with corrected code does it.
  */
-import type { ResultOut } from "../../protocol/answers.js";
-import { endOf } from "../../protocol/end.js";
-import { factsOf, readAs, writeEndedRun } from "../../protocol/format.js";
+import type { ResultOut } from "../../protocol/responses.js";
+import { endOf } from "../../runs/format/end.js";
+import { factsOf, readAs, writeEndedRun } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
-import { caseOps } from "../../protocol/operation.js";
-import { marks, startSelect, type JournalEntry, type RunningData, type WrittenError } from "../../protocol/run.js";
-import { shortError } from "../../protocol/shorten.js";
-import { interruptionError } from "../../protocol/start.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { marks, startSelect, type JournalEntry, type RunningData, type WrittenError } from "../../runs/format/run.js";
+import { shortError } from "../../runs/format/shorten.js";
+import { interruptionError } from "../../runs/format/start.js";
 import { entryOf } from "./journal.js";
 import { rescuedData, withGiven, type Loss } from "./refusals.js";
 import { requestOf, type Request, type Setting } from "./request.js";

@@ -10,8 +10,8 @@
  * The time of a select must not depend on the worker, because a step can begin with it before anything is stored. Workers up to
  * 0.4 have noted nothing. Their code has seen the time of the last select, and so does its replay.
  */
-import { readAs } from "../../protocol/format.js";
-import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../protocol/run.js";
+import { readAs } from "../../runs/format/format.js";
+import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./earlier.js";
 import type { Clock, Run } from "./run.js";
 import { begunNow, type Scope, type TurnTime } from "./scope.js";

@@ -1,16 +1,16 @@
 /**
  * Decides what the next commit of a run stores. It is the only place that does: the worker adds nothing to it.
  */
-import { endOf, endStatusOf, type End } from "../../protocol/end.js";
-import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../protocol/format.js";
-import { marks, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { endOf, endStatusOf, type End } from "../../runs/format/end.js";
+import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../runs/format/format.js";
+import { marks, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
-import { runOf } from "../../protocol/run.js";
-import { undoingText } from "../../protocol/owed.js";
+import { runOf } from "../../runs/format/run.js";
+import { undoingText } from "../../runs/format/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
-import { signalsIn } from "../../protocol/unread.js";
+import { signalsIn } from "../../runs/views/unread.js";
 import { firstStepOf } from "./begun.js";
-import { checkCalls, type Circle } from "./circles.js";
+import { checkCalls, type Circle } from "./deadlocks.js";
 import { dataOf, headOf } from "./data.js";
 import { expectedSteps } from "./forecast.js";
 import { relabel, type Relabelled } from "./labels.js";

@@ -1,14 +1,14 @@
 /**
  * The compensations of a run that has failed. They have their turns one after the other, and each turn has a number, its slot.
  *
- * One that fails leaves a mark in the journal. A retry removes its failure (protocol/owed.ts) and flags the mark. The replay then
+ * One that fails leaves a mark in the journal. A retry removes its failure (runs/format/owed.ts) and flags the mark. The replay then
  * puts that compensation off at its mark, where it waits for what had failed, and the later ones get their recorded results
  * under their old operations. At the end it has another slot, in which it continues. So nothing that has finished runs again.
  */
-import { errorOf } from "../../protocol/format.js";
-import { owedMark, type OwedMark } from "../../protocol/owed.js";
-import type { WrittenError } from "../../protocol/run.js";
-import { shortError } from "../../protocol/shorten.js";
+import { errorOf } from "../../runs/format/format.js";
+import { owedMark, type OwedMark } from "../../runs/format/owed.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import { shortError } from "../../runs/format/shorten.js";
 import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
 import type { Run } from "./run.js";

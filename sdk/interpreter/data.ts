@@ -1,10 +1,10 @@
 /**
  * The data of a run that goes on, as its next commit stores it.
  */
-import { packRetries } from "../../protocol/failed-steps.js";
-import { formatFor, readAs } from "../../protocol/format.js";
+import { packRetries } from "../../runs/format/failed-steps.js";
+import { formatFor, readAs } from "../../runs/format/format.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { retrySelect, type RunningData, type StepRetry } from "../../protocol/run.js";
+import { retrySelect, type RunningData, type StepRetry } from "../../runs/format/run.js";
 import { storedHeaders } from "../values/start.js";
 import { keepsDates } from "./earlier.js";
 import { runNotes } from "./notes.js";

@@ -1,9 +1,9 @@
 /**
  * What earlier releases did differently. A replay must repeat it, or the code would take another way than it did.
  *
- * Each difference shows in what those workers have not written: see the table in protocol/format.ts.
+ * Each difference shows in what those workers have not written: see the table in runs/format/format.ts.
  */
-import { marks } from "../../protocol/run.js";
+import { marks } from "../../runs/format/run.js";
 import { isRecorded, type Run } from "./run.js";
 
 /** 0.1.0 wrote no marks, and let the threads of a failed run go on while it was undone. */

@@ -4,7 +4,7 @@
  * They depend on the epoch of the turn, which is that of the result with which the turn began. Each entry notes it, so a replay
  * of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration notes its epoch too.
  */
-import type { Epoch, RunningData } from "../../protocol/run.js";
+import type { Epoch, RunningData } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./earlier.js";
 import type { Definition, Run } from "./run.js";
 import { begunNow, type Scope } from "./scope.js";

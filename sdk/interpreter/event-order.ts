@@ -9,11 +9,11 @@
  *
  * A timer never waits for a step, because it may be the timeout of that step.
  */
-import type { ResultOut } from "../../protocol/answers.js";
-import { readAs } from "../../protocol/format.js";
-import { caseOps } from "../../protocol/operation.js";
-import { exchangeIn } from "../../protocol/rewind/values.js";
-import type { JournalEntry } from "../../protocol/run.js";
+import type { ResultOut } from "../../protocol/responses.js";
+import { readAs } from "../../runs/format/format.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { exchangeIn } from "../../runs/rules/rewind/values.js";
+import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
 import { excludeOlderWorkers } from "./earlier.js";
 import type { OpenSelect } from "./open.js";

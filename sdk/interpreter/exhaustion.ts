@@ -6,8 +6,8 @@
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { present } from "../../protocol/frozen/present.js";
-import { exhaustedReason } from "../../protocol/pauses.js";
-import { retrySelect } from "../../protocol/run.js";
+import { exhaustedReason } from "../../runs/format/pauses.js";
+import { retrySelect } from "../../runs/format/run.js";
 import type { Run } from "./run.js";
 
 /** Undefined if no step is exhausted. @param isEncoded a codec hides the names and errors of the steps from the nodes */

@@ -9,14 +9,14 @@ export { brokenEndOf, wreckOf, wreckOfStored, type Wreck } from "./broken-end.js
 export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";
 export { lacksEpochs } from "./epochs.js";
-export { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "./gaps.js";
+export { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "./complete-retry.js";
 export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
 export { entryOf } from "./journal.js";
 export type { Span } from "./notes.js";
 export type { OpenStep } from "./open.js";
 export { namedToCancel } from "./operations.js";
 export { explained, sizeWarning } from "./payload.js";
-export { fits } from "./portions.js";
+export { fits } from "./partial-commits.js";
 export {
   doubtfulRefusal,
   hasThrownBug,

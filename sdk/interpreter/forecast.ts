@@ -2,8 +2,8 @@
  * Guesses the steps that follow a wait in a plain loop, where each iteration has new operations. The commit that begins the
  * wait names them in `next`, so they begin without a write (begun.ts). A step that was not guessed gets that write.
  */
-import { readAs } from "../../protocol/format.js";
-import type { JournalEntry } from "../../protocol/run.js";
+import { readAs } from "../../runs/format/format.js";
+import type { JournalEntry } from "../../runs/format/run.js";
 import type { Journal } from "./journal.js";
 import type { Named } from "./open.js";
 import type { Run } from "./run.js";

@@ -5,11 +5,17 @@
  * and the worker asks {@link takeReady} what to do. Within a turn `p` needs its answers at once, so it calls
  * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
  */
-import type { Json } from "../../protocol/answers.js";
-import { closedChannelOf, readAs } from "../../protocol/format.js";
+import type { Json } from "../../protocol/responses.js";
+import { closedChannelOf, readAs } from "../../runs/format/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
-import { hasOwnId } from "../../protocol/rewind/values.js";
-import { marks, type Completion, type JournalEntry, type StoredInput, type WrittenError } from "../../protocol/run.js";
+import { hasOwnId } from "../../runs/rules/rewind/values.js";
+import {
+  marks,
+  type Completion,
+  type JournalEntry,
+  type StoredInput,
+  type WrittenError,
+} from "../../runs/format/run.js";
 import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
@@ -17,7 +23,7 @@ import { hasLegacyCompensation } from "./earlier.js";
 import { beginRounds } from "./exhaustion.js";
 import { callsOf, cancelBound, noteOwner, noteStoppedBranches, releaseEffects, stopThreads } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
-import { dropPortion, isFull } from "./portions.js";
+import { dropPortion, isFull } from "./partial-commits.js";
 import { needsPutBack } from "./selects.js";
 import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noTrouble } from "./run.js";
 import { moveOf } from "./since.js";

@@ -1,11 +1,18 @@
 /**
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
-import { readAs } from "../../protocol/format.js";
+import { readAs } from "../../runs/format/format.js";
 import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
-import { childTypesIn } from "../../protocol/rewind/children.js";
-import { exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../protocol/rewind/values.js";
-import type { FailedIteration, JournalEntry, LoopFrame, Received, Stored, WrittenError } from "../../protocol/run.js";
+import { childTypesIn } from "../../runs/rules/rewind/children.js";
+import { exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../runs/rules/rewind/values.js";
+import type {
+  FailedIteration,
+  JournalEntry,
+  LoopFrame,
+  Received,
+  Stored,
+  WrittenError,
+} from "../../runs/format/run.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";

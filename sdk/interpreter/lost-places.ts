@@ -7,7 +7,7 @@
  */
 import { resultChannel } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { placeName } from "../../protocol/run.js";
+import { placeName } from "../../runs/format/run.js";
 import { hasPlace, withPlaceName } from "./places.js";
 import type { HeldPlace, Run } from "./run.js";
 

@@ -7,7 +7,7 @@
 import type { Named } from "./open.js";
 import { nowNotes } from "./notes.js";
 import { nameOperation } from "./operations.js";
-import { addLoad, makeRoom } from "./portions.js";
+import { addLoad, makeRoom } from "./partial-commits.js";
 import type { OpenMap, Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 

@@ -5,13 +5,13 @@
  * `keep: "result"` a run keeps only its parent, its children, the names of its inboxes, the steps that run, and when some selects began.
  */
 import { hiddenSignalsOf } from "../../protocol/names.js";
-import { caseOps } from "../../protocol/operation.js";
-import { storedPast, withPast } from "../../protocol/past.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { storedPast, withPast } from "../../runs/format/past.js";
 import { present } from "../../protocol/frozen/present.js";
-import { abortedMax, begunMax, taskOf } from "../../protocol/run.js";
-import { attemptsMade, type TryNotes } from "../../protocol/attempts.js";
-import { hasFrames, withoutTrace } from "../../protocol/trace.js";
-import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../protocol/run.js";
+import { abortedMax, begunMax, taskOf } from "../../runs/format/run.js";
+import { attemptsMade, type TryNotes } from "../../runs/format/attempts.js";
+import { hasFrames, withoutTrace } from "../../runs/format/trace.js";
+import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../runs/format/run.js";
 import { isAtMostOnce, type Open, type OpenStep } from "./open.js";
 import { isOver, type Effect, type Run } from "./run.js";
 import { hasEnded } from "./scope.js";

@@ -4,7 +4,7 @@
  */
 import { resultOwner } from "../../protocol/frozen/names.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
-import type { HostedCall, LoopFrame } from "../../protocol/run.js";
+import type { HostedCall, LoopFrame } from "../../runs/format/run.js";
 import type { Duration } from "../values/duration.js";
 import type { Thread } from "./cancellation.js";
 

@@ -4,12 +4,12 @@
  * An operation is new, open at the service, or recorded in the journal. If it is recorded, the code must ask for the
  * same as then. `p` calls these functions within a turn, because it needs their answers at once.
  */
-import { readAs } from "../../protocol/format.js";
+import { readAs } from "../../runs/format/format.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
-import { caseOps, labelOf, onlyReceive, parseLabel, type Operation } from "../../protocol/operation.js";
-import { letterOf, retrySelect, type JournalEntry } from "../../protocol/run.js";
-import { shortError } from "../../protocol/shorten.js";
+import { caseOps, labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/format/operation.js";
+import { letterOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
+import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
@@ -17,7 +17,7 @@ import type { Thread } from "./cancellation.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
-import { addLoad, makeRoom } from "./portions.js";
+import { addLoad, makeRoom } from "./partial-commits.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";

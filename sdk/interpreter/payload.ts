@@ -2,9 +2,9 @@
  * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the limits, so only
  * the service can tell what is too much.
  */
-import type { Json } from "../../protocol/answers.js";
-import { stepNameIn } from "../../protocol/operation.js";
-import { runOf, type JournalEntry } from "../../protocol/run.js";
+import type { Json } from "../../protocol/responses.js";
+import { stepNameIn } from "../../runs/format/operation.js";
+import { runOf, type JournalEntry } from "../../runs/format/run.js";
 import { isLasting, SlctError } from "../values/errors.js";
 import { isOfStore, sizeText, survey } from "../values/size.js";
 import type { Commit } from "./commit.js";

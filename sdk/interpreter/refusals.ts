@@ -3,12 +3,12 @@
  *
  * Most remedies run the code again from what is stored, with one thing changed. Steps that have ended do not run again.
  */
-import type { ResultOut } from "../../protocol/answers.js";
+import type { ResultOut } from "../../protocol/responses.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { errorOf, isOperation, readAs } from "../../protocol/format.js";
+import { errorOf, isOperation, readAs } from "../../runs/format/format.js";
 import { isBytes, storeAdvice } from "../../protocol/large-values.js";
 import type { MakeBody } from "../../protocol/requests.js";
-import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run.js";
+import type { JournalEntry, RunningData, WrittenError } from "../../runs/format/run.js";
 import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.js";
 import { sizeOf, sizeText } from "../values/size.js";
 import { isStranded } from "./agenda.js";
@@ -16,14 +16,14 @@ import type { Commit, Outgoing } from "./commit.js";
 import { keepsDates } from "./earlier.js";
 import { Journal } from "./journal.js";
 import { bytesOf, fullestPart, isAboutValues, largestOp, tooMany, type Sent } from "./payload.js";
-import { canJoinPortions } from "./portions.js";
+import { canJoinPortions } from "./partial-commits.js";
 import { plainRequestOf, type Request } from "./request.js";
 import { isBuiltIn, type Effect, type Origin, type Run } from "./run.js";
 import { moveOf } from "./since.js";
 import { isAtMostOnce } from "./open.js";
-import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
+import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { lostRetry, type DueStep } from "./steps.js";
-import { lostEntry } from "../../protocol/attempts.js";
+import { lostEntry } from "../../runs/format/attempts.js";
 
 export type Refusal =
   /** It is too large, or the service does not take its content. `largest`: the operation that is to blame for its size. */
@@ -34,7 +34,7 @@ export type Refusal =
   | { readonly kind: "channel"; readonly chan: string; readonly error: WrittenError }
   /** A channel that it makes exists. `buffer` is what that channel has: the worker looks it up. */
   | { readonly kind: "exists"; readonly make: MakeBody; readonly error: WrittenError; readonly buffer?: unknown }
-  /** Found before it is sent: see circles.ts. */
+  /** Found before it is sent: see deadlocks.ts. */
   | { readonly kind: "circle"; readonly effect: Effect; readonly error: WrittenError };
 
 export type Remedy =

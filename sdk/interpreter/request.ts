@@ -1,10 +1,10 @@
 /**
  * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
  */
-import { answerChannelFor, replyKeyIn } from "../../protocol/ask.js";
+import { answerChannelFor, replyKeyIn } from "../../runs/format/ask.js";
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
-import { deletedResult, messageIn, replyChannelOf } from "../../protocol/end.js";
-import { writeRun } from "../../protocol/format.js";
+import { deletedResult, messageIn, replyChannelOf } from "../../runs/format/end.js";
+import { writeRun } from "../../runs/format/format.js";
 import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import {
@@ -16,10 +16,10 @@ import {
   ownChannels,
   requestNameIn,
 } from "../../protocol/names.js";
-import { caseOps } from "../../protocol/operation.js";
+import { caseOps } from "../../runs/format/operation.js";
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
-import { callerEndedReason } from "../../protocol/run.js";
-import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../protocol/run.js";
+import { callerEndedReason } from "../../runs/format/run.js";
+import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../runs/format/run.js";
 import { newStates, withTake, type Spawn } from "../values/start.js";
 import type { Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";

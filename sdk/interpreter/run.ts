@@ -3,13 +3,13 @@
  *
  * Only the files of this folder change it. The code itself changes `vars` and `headers`.
  */
-import type { MapNote } from "../../protocol/run.js";
-import type { Json, ResultOut, SelectOut } from "../../protocol/answers.js";
-import { unpackRetries } from "../../protocol/failed-steps.js";
-import { factsOf } from "../../protocol/format.js";
-import type { Operation } from "../../protocol/operation.js";
+import type { MapNote } from "../../runs/format/run.js";
+import type { Json, ResultOut, SelectOut } from "../../protocol/responses.js";
+import { unpackRetries } from "../../runs/format/failed-steps.js";
+import { factsOf } from "../../runs/format/format.js";
+import type { Operation } from "../../runs/format/operation.js";
 import type { CaseBody, CloseItem, MakeBody } from "../../protocol/requests.js";
-import { sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
+import { sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../runs/format/run.js";
 import type {
   AbortedStep,
   Begun,
@@ -21,7 +21,7 @@ import type {
   RunningData,
   StepRetry,
   WrittenError,
-} from "../../protocol/run.js";
+} from "../../runs/format/run.js";
 import { codeOf, type SlctError } from "../values/errors.js";
 import type { Spawn } from "../values/start.js";
 import { Cancellation } from "./cancellation.js";
@@ -118,7 +118,7 @@ export interface Run {
   readonly undoes: Set<string>;
   /** See {@link RunningData.refusedValue}. */
   hasRefusedValue: boolean;
-  /** Only while a retry is completed: see gaps.ts. */
+  /** Only while a retry is completed: see complete-retry.ts. */
   readonly probe: Probe | undefined;
 
   /** That of `origin`, with the input as its schema has accepted it. */
@@ -171,7 +171,7 @@ export interface Run {
   stored: Snapshot;
   unstored: Changes;
   trouble: Trouble;
-  /** The first of these changes, if they are too many for one commit: see portions.ts. */
+  /** The first of these changes, if they are too many for one commit: see partial-commits.ts. */
   readonly portions: Portion[];
 }
 

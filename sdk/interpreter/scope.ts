@@ -5,7 +5,7 @@
  * in the thread that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of an
  * old iteration can be found by their names, and dropped.
  */
-import type { Epoch, Moment } from "../../protocol/run.js";
+import type { Epoch, Moment } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import type { Thread } from "./cancellation.js";
 

@@ -4,7 +4,7 @@
  * The others stay in a queue until there is room. Waits on channels go first, because a sender must be able to meet them. Then
  * come the timers of failed steps, and last the waits for children, whose results are never lost.
  */
-import { wholeSecond } from "../../protocol/failed-steps.js";
+import { wholeSecond } from "../../runs/format/failed-steps.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import { postponedResults, selectsForLost, waitsForPlace } from "./lost-places.js";
 import type { OpenSelect } from "./open.js";

@@ -4,7 +4,7 @@
  * A call has no operation and no entry, so it can be deleted later. Only the move of a run to a newer version notes something:
  * the calls that the run had passed. The move ends with its first commit, and no step begins before that.
  */
-import type { RunningData } from "../../protocol/run.js";
+import type { RunningData } from "../../runs/format/run.js";
 import { isOlder } from "../../protocol/serves.js";
 import type { Move, Run } from "./run.js";
 import { lastOp, type Scope } from "./scope.js";
@@ -40,7 +40,7 @@ export function forgetOlderWays(run: Run, loop: string): void {
 /**
  * Gives the data of a retry, reset or fork the older ways that it needs. Steps that keep their idempotency keys need all of
  * them. With new keys, a way stays only if the run keeps something that the code has asked for after the call.
- * @param probed the last probe of gaps.ts
+ * @param probed the last probe of complete-retry.ts
  */
 export function withOlderWays(probed: Run, data: RunningData): RunningData {
   const { probe, origin } = probed;

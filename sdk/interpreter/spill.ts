@@ -1,13 +1,13 @@
 /**
- * Decides which values of a commit spill into the journal (protocol/spill.ts), and where their entries go.
+ * Decides which values of a commit spill into the journal (runs/format/spill.ts), and where their entries go.
  *
  * The journal of the interpreter does not have these entries. They are stored before the new entries of a commit, so the end
  * of an iteration, which cuts the journal, leaves them in place.
  */
-import type { Json } from "../../protocol/answers.js";
-import { withFacts } from "../../protocol/format.js";
+import type { Json } from "../../protocol/responses.js";
+import { withFacts } from "../../runs/format/format.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { JournalChange, JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
+import type { JournalChange, JournalEntry, RunningData, StoredData } from "../../runs/format/run.js";
 import {
   changedLengthMax,
   changesOf,
@@ -16,7 +16,7 @@ import {
   spillEntry,
   valueIn,
   type SpillEntry,
-} from "../../protocol/spill.js";
+} from "../../runs/format/spill.js";
 import { lengthOf } from "./journal.js";
 
 /** What the journal of the state has besides the entries of the interpreter. */

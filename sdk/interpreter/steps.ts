@@ -7,11 +7,11 @@
  *  └─ sleeping        until its timer fires, or it is aborted
  * ```
  */
-import type { Json } from "../../protocol/answers.js";
-import { readAs, errorOf, writeStepNotes } from "../../protocol/format.js";
+import type { Json } from "../../protocol/responses.js";
+import { readAs, errorOf, writeStepNotes } from "../../runs/format/format.js";
 import { present } from "../../protocol/frozen/present.js";
-import { retrySelect } from "../../protocol/run.js";
-import type { HostedCall, JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from "../../protocol/run.js";
+import { retrySelect } from "../../runs/format/run.js";
+import type { HostedCall, JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from "../../runs/format/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
@@ -25,7 +25,7 @@ import {
   type Backoff,
   afterAttempt,
   afterLostAttempt,
-} from "../../protocol/attempts.js";
+} from "../../runs/format/attempts.js";
 import { isOver, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 

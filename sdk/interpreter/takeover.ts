@@ -5,10 +5,10 @@
  * are withdrawn. What they have received already goes to the new code, so nothing is lost or received twice.
  */
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
-import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
-import { unpackRetries } from "../../protocol/failed-steps.js";
+import type { CaseOut, ResultOut, SelectOut } from "../../protocol/responses.js";
+import { unpackRetries } from "../../runs/format/failed-steps.js";
 import { isInboxOf, ownerOf } from "../../protocol/names.js";
-import { letterOf, type RunningData } from "../../protocol/run.js";
+import { letterOf, type RunningData } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
 
 /** Open selects of the code of an earlier version, by ID. */

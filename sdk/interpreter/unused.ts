@@ -9,14 +9,14 @@
  * A value of the second row may have been counted, or have had its effect. Another receive would repeat that.
  * Code that gets an error in place of its step can still use the value. So the value returns only if that code ends without more work.
  */
-import type { ResultOut } from "../../protocol/answers.js";
-import { replyKeyIn } from "../../protocol/ask.js";
-import { readAs } from "../../protocol/format.js";
+import type { ResultOut } from "../../protocol/responses.js";
+import { replyKeyIn } from "../../runs/format/ask.js";
+import { readAs } from "../../runs/format/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
-import { caseOps } from "../../protocol/operation.js";
-import { exchangeIn } from "../../protocol/rewind/values.js";
-import type { JournalEntry, RunningData } from "../../protocol/run.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { exchangeIn } from "../../runs/rules/rewind/values.js";
+import type { JournalEntry, RunningData } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./earlier.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, type HeldValue, type Run } from "./run.js";

@@ -5,12 +5,12 @@
  * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that differs in each branch. If the
  * code then asks for exactly the recorded operations, and ends with that very error, they were the way out of the bug.
  */
-import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
-import { readAs } from "../../protocol/format.js";
+import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
+import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
-import type { Operation } from "../../protocol/operation.js";
-import type { RunningData } from "../../protocol/run.js";
-import { withDropped } from "./gaps.js";
+import type { Operation } from "../../runs/format/operation.js";
+import type { RunningData } from "../../runs/format/run.js";
+import { withDropped } from "./complete-retry.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
 import { brokenBy, type Probe, type Run } from "./run.js";

@@ -5,7 +5,7 @@
  * look at, a result, cancellation, retries and `startAt`.
  */
 import { durationText } from "../../protocol/duration.js";
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { validateStored, type Checked, type StandardSchema } from "../values/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
 import { Failure } from "../values/errors.js";
@@ -13,13 +13,13 @@ import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
 import { checkProcessName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import { applyToInput, checkInput, checkResult } from "../process/accepts.js";
-import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../process/context.js";
-import { process, type ProcessDefinition } from "../process/definition.js";
-import type { OwnContext } from "../process/instance.js";
-import { isLimited, limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
-import { activityKinds } from "../process/options.js";
-import { taskVersion, type TaskInput } from "../../protocol/run.js";
+import { applyToInput, checkInput, checkResult } from "../workflow/accepts.js";
+import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
+import { process, type ProcessDefinition } from "../workflow/definition.js";
+import type { OwnContext } from "../workflow/instance.js";
+import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/limits.js";
+import { activityKinds } from "../workflow/options.js";
+import { taskVersion, type TaskInput } from "../../runs/format/run.js";
 
 /** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {

@@ -3,7 +3,7 @@
  */
 import type { Client } from "../client.js";
 import type { Duration } from "../values/duration.js";
-import { process, type ProcessDefinition } from "../process/definition.js";
+import { process, type ProcessDefinition } from "../workflow/definition.js";
 
 /**
  * Makes a workflow that calls `client.collect` regularly. Its input is a list of names of workflows. The option `every`

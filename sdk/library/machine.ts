@@ -4,13 +4,13 @@
  * A transition is a plain function of the machine's data and the event. `Data` holds only the name of the state and one
  * value, however long the machine runs. Internally a machine is a loop with the carry `{ state, data }`.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import type { Case, Cases } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { carrying, warningsAbout } from "../values/options.js";
-import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "../process/context.js";
-import { process, type DefinitionOptions, type ProcessDefinition } from "../process/definition.js";
-import { machineKinds } from "../process/options.js";
+import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "../workflow/context.js";
+import { process, type DefinitionOptions, type ProcessDefinition } from "../workflow/definition.js";
+import { machineKinds } from "../workflow/options.js";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<

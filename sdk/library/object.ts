@@ -5,26 +5,26 @@
  * waits at the object, and then for the answer. So it can be started, called, delayed and deduplicated like every
  * process, and its key is the idempotency key.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { inputOf, storedInput, restore } from "../values/json.js";
-import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../protocol/run.js";
+import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../runs/format/run.js";
 import { intercept } from "../values/intercept.js";
-import { labelOf } from "../../protocol/operation.js";
-import { unknownHandlerText } from "../../protocol/pauses.js";
+import { labelOf } from "../../runs/format/operation.js";
+import { unknownHandlerText } from "../../runs/format/pauses.js";
 import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
 import { checkProcessName, processId, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
-import { type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";
-import { isOutcome } from "../process/thrown.js";
-import type { LoopContext, ProcessContext } from "../process/context.js";
-import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
-import { promiseId, secret, unlessClosed } from "../process/effects.js";
-import { extended, type OwnContext } from "../process/instance.js";
-import { objectKinds } from "../process/options.js";
-import { takeKeysOfMessage } from "../process/message-keys.js";
-import { wrapping } from "../process/wrapping.js";
+import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
+import { isOutcome } from "../workflow/thrown.js";
+import type { LoopContext, ProcessContext } from "../workflow/context.js";
+import { process, type MigrationValues, type ProcessDefinition } from "../workflow/definition.js";
+import { promiseId, secret, unlessClosed } from "../workflow/effects.js";
+import { extended, type OwnContext } from "../workflow/instance.js";
+import { objectKinds } from "../workflow/options.js";
+import { takeKeysOfMessage } from "../workflow/message-keys.js";
+import { wrapping } from "../workflow/wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends ProcessContext {

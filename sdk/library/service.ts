@@ -5,10 +5,10 @@
  * deduplicated.
  */
 import { checkProcessName } from "../values/reference.js";
-import type { Accepting, HandlerInput, HandlerOutput } from "../process/accepts.js";
-import type { ProcessContext } from "../process/context.js";
-import { process, type ProcessDefinition, type ProcessOptions } from "../process/definition.js";
-import { wrapping } from "../process/wrapping.js";
+import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.js";
+import type { ProcessContext } from "../workflow/context.js";
+import { process, type ProcessDefinition, type ProcessOptions } from "../workflow/definition.js";
+import { wrapping } from "../workflow/wrapping.js";
 
 /** A function of a service. */
 export type ServiceHandler = ((p: ProcessContext, input: never) => unknown) & Accepting;

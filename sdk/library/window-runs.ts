@@ -1,12 +1,12 @@
 /**
  * Starts the run of a window. A window can outlive a deployment, so it stores the target for which it collects.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { partOf } from "../../protocol/frozen/names.js";
 import { runId } from "../../protocol/names.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
-import type { ProcessContext } from "../process/context.js";
-import type { OwnContext } from "../process/instance.js";
+import type { ProcessHeaders } from "../../runs/format/run.js";
+import type { ProcessContext } from "../workflow/context.js";
+import type { OwnContext } from "../workflow/instance.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, writeError } from "../values/errors.js";
 import { bytesReplacer } from "../values/json.js";

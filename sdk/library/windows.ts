@@ -4,14 +4,14 @@
  * A key is a run that senders start and tell. The commit that ends a window starts its run. The key's run ends on `p.idle`,
  * so only with an empty inbox. Why that loses nothing: docs/decisions/040-start-and-tell.md.
  */
-import type { ResultOut } from "../../protocol/answers.js";
+import type { ResultOut } from "../../protocol/responses.js";
 import { eventInbox } from "../../protocol/names.js";
-import { letterOf } from "../../protocol/run.js";
+import { letterOf } from "../../runs/format/run.js";
 import type { StartAndTellOptions } from "../client.js";
-import type { ProcessCalls } from "../client/processes.js";
-import type { LoopContext, LoopDone, ProcessContext } from "../process/context.js";
-import { process, type ProcessDefinition } from "../process/definition.js";
-import type { OwnContext } from "../process/instance.js";
+import type { ProcessCalls } from "../client/workflows.js";
+import type { LoopContext, LoopDone, ProcessContext } from "../workflow/context.js";
+import { process, type ProcessDefinition } from "../workflow/definition.js";
+import type { OwnContext } from "../workflow/instance.js";
 import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";

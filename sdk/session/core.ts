@@ -2,7 +2,7 @@
  * What all parts of a session share: the time, the requests under way, the slots, and the effects for the driver.
  */
 import { isSlctError } from "../values/errors.js";
-import type { Experience } from "./experience.js";
+import type { Experience } from "./worker-history.js";
 import type { Call, Effect, HandOut, Outcome, Report, RequestId, Settings } from "./types.js";
 
 /** The part of the session that waits for the answer of a request. */

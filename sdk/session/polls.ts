@@ -7,10 +7,10 @@
  * A stray is a run that was handed out with an answer that never arrived. It would wait for the end of its lease, so the worker
  * lists its leases after such a poll, and at its stop.
  */
-import type { LeasesOut, StateOut } from "../../protocol/answers.js";
+import type { LeasesOut, StateOut } from "../../protocol/responses.js";
 import type { Contact } from "./contact.js";
 import type { Asker, Core } from "./core.js";
-import { leavingMsMax } from "./held.js";
+import { leavingMsMax } from "./lease.js";
 import type { Call, Outcome, RequestId } from "./types.js";
 
 interface Poll extends Asker {

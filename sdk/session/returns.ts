@@ -2,8 +2,8 @@
  * What a worker notes when it gives a run back because of an error. The note goes into the details of the lease, so nodes can
  * show it at once, also with a codec, and the next worker gets it. The next put-back removes it.
  */
-import type { Returned } from "../../protocol/run.js";
-import { shortened } from "../../protocol/shorten.js";
+import type { Returned } from "../../runs/format/run.js";
+import { shortened } from "../../runs/format/shorten.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
 

@@ -1,16 +1,16 @@
 /**
  * One worker as a pure machine: `step` takes an event, and `takeReady` gives the effects. worker/driver.ts performs them.
  *
- * This file routes events, admits the runs that arrive, and stops. held.ts has the life of one run, polls.ts gets new ones, and
+ * This file routes events, admits the runs that arrive, and stops. lease.ts has the life of one run, polls.ts gets new ones, and
  * contact.ts notices a service that is away. After each event, every part that it has touched sends what is due.
  *
  * Invariant: each run that arrives is put back, released, reported as left, or replaced by a later hand-out.
  */
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import { Contact } from "./contact.js";
 import { Core, type Asker } from "./core.js";
-import type { Experience } from "./experience.js";
-import { Held, pauseCall, stopping, type Holdings } from "./held.js";
+import type { Experience } from "./worker-history.js";
+import { Held, pauseCall, stopping, type Holdings } from "./lease.js";
 import { Polls, type Arrivals } from "./polls.js";
 import type { Effect, Event, HandOut, Settings } from "./types.js";
 

@@ -1,9 +1,9 @@
 /**
  * What a session gets, what it asks for, and what it remembers. session.ts says how the parts fit.
  */
-import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import type { Json, ResultOut, StateOut } from "../../protocol/responses.js";
 import type { PatchBody } from "../../protocol/requests.js";
-import type { LeaseStep } from "../../protocol/run.js";
+import type { LeaseStep } from "../../runs/format/run.js";
 
 export type RequestId = number;
 /** Each time that a run is handed to this worker, it gets a new number. */

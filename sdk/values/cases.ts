@@ -4,9 +4,9 @@
  * `select({ paid: recv(payments), late: after("24h") })` gives `{ tag: "paid", … } | { tag: "late", … }`, so the
  * compiler finds a switch over `tag` that misses a case.
  */
-import { labelOfCase } from "../../protocol/operation.js";
+import { labelOfCase } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
-import type { Json, ResultOut } from "../../protocol/answers.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
 import { nameOf, validate, type ChannelLike } from "./channel.js";
 import { copyOf } from "./json.js";
 import { durationMs, type Duration } from "./duration.js";

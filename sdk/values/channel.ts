@@ -4,10 +4,10 @@
  * A schema comes from any library that implements Standard Schema version 1 (https://standardschema.dev), such as zod,
  * valibot or arktype. The SDK depends on none of them.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "./errors.js";
 import { copyOf, restore } from "./json.js";
-import type { Stored } from "../../protocol/run.js";
+import type { Stored } from "../../runs/format/run.js";
 
 /**
  * The interface of schemas from zod, valibot, arktype and others: https://standardschema.dev, version 1. `Out` is the

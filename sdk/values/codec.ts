@@ -5,10 +5,10 @@
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
  * are there to be read by people.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { keysIn } from "../../protocol/large-values.js";
-import { isEnvelope, type Envelope, type WrittenError } from "../../protocol/run.js";
-import { hasFrames, withoutTrace } from "../../protocol/trace.js";
+import { isEnvelope, type Envelope, type WrittenError } from "../../runs/format/run.js";
+import { hasFrames, withoutTrace } from "../../runs/format/trace.js";
 import { fromBase64, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 

@@ -2,10 +2,10 @@
  * The way of a run's data between a program and the service. On the way out, large values go to the store and the codec
  * encodes the rest. On the way in, both are undone. So the interpreter and the user's code never see a reference.
  */
-import type { Json, ResultOut } from "../../protocol/answers.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
 import { isEncodedValue } from "../../protocol/encoded-values.js";
-import { forNewWorkers, isProcessData, workflowOf } from "../../protocol/format.js";
-import { isHistoryLink, type HistoryLink } from "../../protocol/history.js";
+import { forNewWorkers, isProcessData, workflowOf } from "../../runs/format/format.js";
+import { isHistoryLink, type HistoryLink } from "../../runs/format/history.js";
 import {
   inlineBytesMax,
   isReference,
@@ -15,7 +15,7 @@ import {
   type Replace,
 } from "../../protocol/large-values.js";
 import { carriesMessages, requestNameIn } from "../../protocol/names.js";
-import { changedLengthMax } from "../../protocol/spill.js";
+import { changedLengthMax } from "../../runs/format/spill.js";
 import { utf8Length } from "./bytes.js";
 import { codecForAll, codecNamed, decode, encode, type Codec, type Codecs } from "./codec.js";
 import {

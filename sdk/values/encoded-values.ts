@@ -3,7 +3,7 @@
  *
  * Only a codec with `covers: "all"` writes these forms. Every program with that codec reads them.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import {
   asEncodedText,
   encodedErrorMessage,
@@ -15,11 +15,11 @@ import {
 } from "../../protocol/encoded-values.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
-import { isHistoryLink } from "../../protocol/history.js";
+import { isHistoryLink } from "../../runs/format/history.js";
 import { isReference } from "../../protocol/large-values.js";
 import { carriesMessages, isAnswerChannel, scheduleName } from "../../protocol/names.js";
-import { isEnvelope, type Envelope, type WrittenError } from "../../protocol/run.js";
-import { errorOut } from "../../protocol/summary.js";
+import { isEnvelope, type Envelope, type WrittenError } from "../../runs/format/run.js";
+import { errorOut } from "../../runs/views/summary.js";
 import { toBase64 } from "./bytes.js";
 import { codecForAll, decode, type Codec, type Codecs } from "./codec.js";
 import { restore } from "./json.js";

@@ -4,11 +4,11 @@
  *
  * Both can be stored and sent: see {@link writeError} and {@link readError}.
  */
-import type { Json, ProblemOut } from "../../protocol/answers.js";
+import type { Json, ProblemOut } from "../../protocol/responses.js";
 import { isEncodedValue, type EncodedValue } from "../../protocol/encoded-values.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
-import type { Fields, WrittenError } from "../../protocol/run.js";
-import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../protocol/trace.js";
+import type { Fields, WrittenError } from "../../runs/format/run.js";
+import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../runs/format/trace.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/reference/errors.md). */
 export type SlctErrorCode =

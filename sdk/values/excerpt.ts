@@ -3,8 +3,8 @@
  *
  * The short form leaves out functions, deep objects and long texts. So records stay small, and the service accepts them.
  */
-import type { Json } from "../../protocol/answers.js";
-import type { Fields } from "../../protocol/run.js";
+import type { Json } from "../../protocol/responses.js";
+import type { Fields } from "../../runs/format/run.js";
 
 /** Characters of all names and values that one excerpt takes. */
 const charsMax = 4096;

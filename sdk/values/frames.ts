@@ -3,8 +3,8 @@
  *
  * It may read source maps from the disk, so the pure parts of the SDK get such errors from their drivers.
  */
-import type { WrittenError } from "../../protocol/run.js";
-import type { Trace } from "../../protocol/trace.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import type { Trace } from "../../runs/format/trace.js";
 import { hideSecrets, isOwnClass, receivedTrace, writeError } from "./errors.js";
 import { originOf, pathOf, type Position } from "./source-maps.js";
 
@@ -117,7 +117,7 @@ export function isOwnFile(text: string): boolean {
   ownRoot ??= rootOf(parsed(ownStack)[0]);
   const at = ownRoot === null ? -1 : text.indexOf(ownRoot);
   const rest = at < 0 ? "" : text.slice(at + (ownRoot ?? "").length);
-  return /^((dist|commonjs)[\\/])?(sdk|runs|protocol|testkit)[\\/]/.test(rest);
+  return /^((dist|commonjs)[\\/])?(sdk|runs|protocol|src[\\/](testing|host[\\/]worker))[\\/]/.test(rest);
 }
 
 function rootOf(frame: Frame | undefined): string | null {

@@ -2,8 +2,8 @@
  * Gives a program the messages that a {@link HistoryLink} stands for. It keeps the last histories in memory, and then
  * reads only their new entries.
  */
-import type { Json } from "../../protocol/answers.js";
-import { messagesIn, type HistoryEntry, type HistoryLink, type Message } from "../../protocol/history.js";
+import type { Json } from "../../protocol/responses.js";
+import { messagesIn, type HistoryEntry, type HistoryLink, type Message } from "../../runs/format/history.js";
 import { isReference, type Reference } from "../../protocol/large-values.js";
 import type { Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";

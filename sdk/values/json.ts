@@ -6,15 +6,15 @@
  * {@link Stored} value a `Uint8Array` has a form of its own (protocol/large-values.ts).
  */
 import type { EncodedValue } from "../../protocol/encoded-values.js";
-import { isHistoryLink } from "../../protocol/history.js";
+import { isHistoryLink } from "../../runs/format/history.js";
 import { isBytes, isEscaped, isOpaque } from "../../protocol/large-values.js";
 import type { Bytes, Escaped, Reference } from "../../protocol/large-values.js";
 import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
 import { depthMax, plainCopy } from "./plain.js";
-import type { Path, Stored, StoredInput } from "../../protocol/run.js";
-import type { Json } from "../../protocol/answers.js";
+import type { Path, Stored, StoredInput } from "../../runs/format/run.js";
+import type { Json } from "../../protocol/responses.js";
 
 /** JSON has no form for these. It would make `{}` of them. */
 const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;

@@ -1,7 +1,7 @@
 /**
  * Copies and checks a value in one walk, if it is plain JSON already. Most values are. For all others json.ts has the rules and the messages.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 
 /** The service takes 64 levels in a request. A process needs some of them around its values. */
 export const depthMax = 58;

@@ -1,8 +1,8 @@
 /**
  * What a workflow declares for its callers: signals, requests and variables, each with a schema.
  */
-import type { Json } from "../../protocol/answers.js";
-import type { Rejection } from "../../protocol/ask.js";
+import type { Json } from "../../protocol/responses.js";
+import type { Rejection } from "../../runs/format/ask.js";
 import type { StandardSchema } from "./channel.js";
 import { readError, SlctError } from "./errors.js";
 import type { ProcessRef } from "./reference.js";

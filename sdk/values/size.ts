@@ -1,7 +1,7 @@
 /**
  * The size of a value, and its limit.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { inlineBytesMax, isBytes, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";
 import { utf8Length } from "./bytes.js";
 import { isSlctError, SlctError } from "./errors.js";

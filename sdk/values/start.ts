@@ -1,16 +1,16 @@
 /**
- * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
+ * New processes, as clients and other processes start them: from options and values to runs/format/start.ts.
  */
-import type { Json } from "../../protocol/answers.js";
-import { writeRun } from "../../protocol/format.js";
-import { isHistoryLink } from "../../protocol/history.js";
+import type { Json } from "../../protocol/responses.js";
+import { writeRun } from "../../runs/format/format.js";
+import { isHistoryLink } from "../../runs/format/history.js";
 import type { CallbackBody, CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
 import { writeSent, writeShared, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
-import { taskOf, type ProcessHeaders, type RunningData, type TaskInput } from "../../protocol/run.js";
+import { taskOf, type ProcessHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
 import {
   firstData,
   firstState,
@@ -20,7 +20,7 @@ import {
   withDefaults,
   withNeeds,
   withTimeLimit,
-} from "../../protocol/start.js";
+} from "../../runs/format/start.js";
 import { withKeptMessage } from "./kept-message.js";
 import type { ProcessRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";

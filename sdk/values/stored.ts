@@ -1,12 +1,12 @@
 /**
  * Reads and writes the data of a process, whose journal is in `Data` or in the journal of its state.
  */
-import type { Json } from "../../protocol/answers.js";
-import { journalChange, factsOf, readRun, writeRun } from "../../protocol/format.js";
+import type { Json } from "../../protocol/responses.js";
+import { journalChange, factsOf, readRun, writeRun } from "../../runs/format/format.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { read, write, type Coding } from "./coding.js";
 import { SlctError } from "./errors.js";
-import type { JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
+import type { JournalEntry, RunningData, StoredData } from "../../runs/format/run.js";
 
 /**
  * The data of a process with its journal, wherever that is.

@@ -1,9 +1,9 @@
 /**
  * The case of a select that gets a place at several limits, all or none.
  */
-import { caseOps, labelOfCase } from "../../protocol/operation.js";
+import { caseOps, labelOfCase } from "../../runs/format/operation.js";
 import type { NeedBody } from "../../protocol/requests.js";
-import { placeName, readPlaceName } from "../../protocol/run.js";
+import { placeName, readPlaceName } from "../../runs/format/run.js";
 import type { Case } from "./cases.js";
 import { SlctError } from "./errors.js";
 import { either, kind, problemsOf, required, text, whole, type KindsOf } from "./options.js";

@@ -1,7 +1,7 @@
 /**
  * Names of inboxes and streams, and the select that delivers a message, as clients and processes use them.
  */
-import { statusIn } from "../../protocol/end.js";
+import { statusIn } from "../../runs/format/end.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { recv, send } from "./cases.js";
 import { nameOf, type Channel } from "./channel.js";

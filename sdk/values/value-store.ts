@@ -3,7 +3,7 @@
  * uploaded again: a result often goes on to a child, an activity, and the end of its run. Other runs upload their own,
  * because that object may be deleted or lost by then.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { FieldReader } from "../../protocol/field-reader.js";
 import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../protocol/large-values.js";
 import { fromBase64, sha256, toBase64 } from "./bytes.js";

@@ -42,27 +42,27 @@ import {
   type Remedy,
   takeAborted,
 } from "../interpreter/for-worker.js";
-import type { Json, StateOut } from "../../protocol/answers.js";
-import { isProcessData, workflowOf } from "../../protocol/format.js";
-import type { Admitted } from "../../protocol/admission.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
+import { isProcessData, workflowOf } from "../../runs/format/format.js";
+import type { Admitted } from "../../runs/rules/take-limits.js";
 import { prefixOf } from "../../protocol/names.js";
-import { returnedIn, type StoredData } from "../../protocol/run.js";
+import { returnedIn, type StoredData } from "../../runs/format/run.js";
 import type { Labels } from "../../protocol/labels.js";
 import { restoreOf } from "../client/access.js";
-import type { Delivery, Outbox } from "../process/outbox.js";
-import type { Runner } from "../process/runner.js";
+import type { Delivery, Outbox } from "../workflow/outbox.js";
+import type { Runner } from "../workflow/runner.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
-import { admission, hasTakes } from "./admission.js";
+import { admission, hasTakes } from "./take-limits.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
 import { dropWayOut, endIfInterrupted, isBreak, storedWreck } from "./broken.js";
 import { pauseIfExhausted } from "./exhaustion.js";
 import { spareForeignChildren } from "./foreign-children.js";
 import { withDecodedDetails } from "./heartbeats.js";
-import type { Arrival, Holder } from "./holder.js";
-import { shortened } from "../../protocol/shorten.js";
-import { stopping } from "../session/held.js";
+import type { Arrival, Holder } from "./lease-handle.js";
+import { shortened } from "../../runs/format/shorten.js";
+import { stopping } from "../session/lease.js";
 import { firstLineOf } from "../session/returns.js";
 import type { Patch, Step } from "../session/types.js";
 import { withKeysOfId } from "./keys-of-id.js";

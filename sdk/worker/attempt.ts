@@ -12,7 +12,7 @@ import {
   type StepResult,
 } from "../interpreter/for-worker.js";
 import { durationText } from "../../protocol/duration.js";
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import type { Coding } from "../values/coding.js";
@@ -22,17 +22,17 @@ import { withGetter } from "../values/getter.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, isStoredAsBytes, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
-import type { StepContext } from "../process/context.js";
-import { lookOfStep } from "../process/catch-up.js";
-import { codingOfStep } from "../process/room.js";
-import type { Runner } from "../process/runner.js";
-import type { Log } from "../process/log.js";
+import type { StepContext } from "../workflow/context.js";
+import { lookOfStep } from "../workflow/catch-up.js";
+import { codingOfStep } from "../workflow/room.js";
+import type { Runner } from "../workflow/runner.js";
+import type { Log } from "../workflow/log.js";
 import type { Subject } from "./logger.js";
 import type { Publish } from "./publishing.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
-import { keySourceOf } from "../process/message-keys.js";
-import { idempotencyKey } from "../../protocol/attempts.js";
+import { keySourceOf } from "../workflow/message-keys.js";
+import { idempotencyKey } from "../../runs/format/attempts.js";
 
 export interface StepEnd {
   readonly op: string;

@@ -10,21 +10,21 @@ import {
   type Setting,
   type Wreck,
 } from "../interpreter/for-worker.js";
-import type { ResultOut, StateOut } from "../../protocol/answers.js";
-import { readData } from "../../protocol/format.js";
+import type { ResultOut, StateOut } from "../../protocol/responses.js";
+import { readData } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../protocol/names.js";
-import { caseOps, nameIn } from "../../protocol/operation.js";
-import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../protocol/run.js";
-import { probeText } from "../process/instance.js";
-import { Runner } from "../process/runner.js";
-import type { Settings } from "../process/settings.js";
+import { caseOps, nameIn } from "../../runs/format/operation.js";
+import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../runs/format/run.js";
+import { probeText } from "../workflow/instance.js";
+import { Runner } from "../workflow/runner.js";
+import type { Settings } from "../workflow/settings.js";
 import { firstLineOf } from "../session/returns.js";
 import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
 import { isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
-import type { Holder } from "./holder.js";
+import type { Holder } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";
 import { patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";

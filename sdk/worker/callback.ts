@@ -3,7 +3,7 @@
  * next call, and the lock lasts as long as the service waits for the answer.
  */
 import type { PutBody, SelectBody } from "../../protocol/requests.js";
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import type { Patch } from "../session/types.js";
 import type { Service } from "./requests.js";
 

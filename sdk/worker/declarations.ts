@@ -11,7 +11,7 @@ import type { Clock } from "../client/clock.js";
 import { declareDefinitions, definitionsOfType } from "../client/limits.js";
 import type { CallOptions } from "../client/request.js";
 import type { Implementation } from "../library/activity.js";
-import type { AnyProcess } from "../process/definition.js";
+import type { AnyProcess } from "../workflow/definition.js";
 import { isSlctError } from "../values/errors.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { optionsOf } from "../values/start.js";

@@ -1,8 +1,8 @@
 /**
  * Performs the effects of a session, and turns each outcome into an event. It has the worker's one timer, and decides nothing.
  */
-import type { StateOut } from "../../protocol/answers.js";
-import { withoutPlaces } from "../../protocol/trace.js";
+import type { StateOut } from "../../protocol/responses.js";
+import { withoutPlaces } from "../../runs/format/trace.js";
 import { codecForAll } from "../values/codec.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
@@ -10,7 +10,7 @@ import type { Call, Effect, Event, HandOut, Outcome, Report, RequestId, RunEvent
 import { SlctError } from "../values/errors.js";
 import { withEncodedDetails } from "./heartbeats.js";
 import { activate } from "./activation.js";
-import { Holder } from "./holder.js";
+import { Holder } from "./lease-handle.js";
 import { subjectOf } from "./logger.js";
 import { reasonOf } from "./reports.js";
 import type { Service } from "./requests.js";

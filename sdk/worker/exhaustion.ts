@@ -1,10 +1,10 @@
 /**
  * Pauses a run whose step has used up its attempts: see sdk/interpreter/exhaustion.ts.
  */
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { reasonToPause, step, type Run } from "../interpreter/for-worker.js";
-import type { Holder } from "./holder.js";
+import type { Holder } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 /** The answer to a callback cannot both store and pause a run. There the step waits for `retry --now`, or for a year. */

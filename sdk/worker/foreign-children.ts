@@ -3,11 +3,11 @@
  * does not end with a scope or a map of this one.
  */
 import { namedToCancel, step, type Run } from "../interpreter/for-worker.js";
-import { isProcessData } from "../../protocol/format.js";
-import { runOf } from "../../protocol/run.js";
+import { isProcessData } from "../../runs/format/format.js";
+import { runOf } from "../../runs/format/run.js";
 import { decode } from "../values/codec.js";
 import { unless } from "../values/errors.js";
-import type { Holder } from "./holder.js";
+import type { Holder } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 /** Children that are read at the same time. */

@@ -1,9 +1,9 @@
 /**
  * Encodes and decodes the heartbeats of steps. They are in the details of the lease, beside fields that nodes read.
  */
-import type { Json, StateOut } from "../../protocol/answers.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
 import { isEncodedValue } from "../../protocol/encoded-values.js";
-import { isOperation } from "../../protocol/format.js";
+import { isOperation } from "../../runs/format/format.js";
 import type { Call } from "../session/types.js";
 import type { Codec, Codecs } from "../values/codec.js";
 import { decodeValues, encodeValue } from "../values/encoded-values.js";

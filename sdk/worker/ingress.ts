@@ -5,7 +5,7 @@
  * repeated request has no further effect, and the call is completed even if this program crashes. Authentication is not
  * part of it.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { checked } from "../values/channel.js";
 import { systemClock } from "../client/clock.js";

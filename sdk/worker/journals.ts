@@ -1,7 +1,7 @@
 /**
  * The journals of states, where processes with many steps keep what they have recorded.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { SlctError } from "../values/errors.js";

@@ -1,17 +1,17 @@
 /**
  * Gives a run the idempotency keys that follow from its ID, if its workflow asks for them.
  *
- * The second half of a seed is the source of all keys of a run and of its children (protocol/random.ts). It is stored before
+ * The second half of a seed is the source of all keys of a run and of its children (runs/format/random.ts). It is stored before
  * the first step begins, so repairs and workers of every release use the same keys.
  */
-import type { StateOut } from "../../protocol/answers.js";
-import { readData } from "../../protocol/format.js";
+import type { StateOut } from "../../protocol/responses.js";
+import { readData } from "../../runs/format/format.js";
 import { scheduleName } from "../../protocol/names.js";
-import { keySeed } from "../../protocol/random.js";
-import type { StoredData } from "../../protocol/run.js";
+import { keySeed } from "../../runs/format/random.js";
+import type { StoredData } from "../../runs/format/run.js";
 import { sha256 } from "../values/bytes.js";
 import { write } from "../values/coding.js";
-import type { Holder } from "./holder.js";
+import type { Holder } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 const seedDigits = 32;

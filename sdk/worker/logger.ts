@@ -4,12 +4,12 @@
  * A text never breaks the line, so what comes from outside cannot look like a line of its own. Only a stack has lines, all indented.
  */
 import { typeOf } from "../../protocol/names.js";
-import { errorOut } from "../../protocol/summary.js";
-import { titleOf, traceLines } from "../../protocol/trace.js";
+import { errorOut } from "../../runs/views/summary.js";
+import { titleOf, traceLines } from "../../runs/format/trace.js";
 import { Excerpt } from "../values/excerpt.js";
 import { writeThrown } from "../values/frames.js";
-import { unwatched } from "../process/guard.js";
-import type { Level } from "../process/log.js";
+import { unwatched } from "../workflow/guard.js";
+import type { Level } from "../workflow/log.js";
 
 /**
  * Gets the lines of a worker and of `p.log`. pino and bunyan are called with `(fields, text)`, `console` with one text,

@@ -1,11 +1,11 @@
 /**
  * What a running run has to tell its limits: that it has begun, and that a step holds the queue. It goes with the next commit.
  */
-import type { Admitted } from "../../protocol/admission.js";
+import type { Admitted } from "../../runs/rules/take-limits.js";
 import type { RestBody } from "../../protocol/requests.js";
 import { placesAround, type LimitNotices, type Run } from "../interpreter/for-worker.js";
 import { durationMs } from "../values/duration.js";
-import { demandsOf } from "./admission.js";
+import { demandsOf } from "./take-limits.js";
 import type { Runtime } from "./runtime.js";
 
 /** The longest time for which a step can hold a queue. */

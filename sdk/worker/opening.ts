@@ -1,20 +1,20 @@
 /**
  * Finds the code for a stored process, and restores the process from its journal.
  */
-import { bugInMove } from "../../protocol/pauses.js";
+import { bugInMove } from "../../runs/format/pauses.js";
 import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
-import type { StateOut } from "../../protocol/answers.js";
-import { labelOfBodies } from "../../protocol/operation.js";
+import type { StateOut } from "../../protocol/responses.js";
+import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
 import { SlctError, unless } from "../values/errors.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
-import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../protocol/run.js";
+import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../runs/format/run.js";
 import { withJournal } from "../values/stored.js";
-import { Runner } from "../process/runner.js";
-import type { Settings } from "../process/settings.js";
-import type { Holder } from "./holder.js";
+import { Runner } from "../workflow/runner.js";
+import type { Settings } from "../workflow/settings.js";
+import type { Holder } from "./lease-handle.js";
 import { readJournal } from "./journals.js";
 import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";

@@ -1,7 +1,7 @@
 /**
  * Turns a request of the interpreter into what the service gets: large values go to the store, and codecs apply.
  */
-import { forNewWorkers } from "../../protocol/format.js";
+import { forNewWorkers } from "../../runs/format/format.js";
 import { replacedInRun } from "../../protocol/large-values.js";
 import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import type { Request } from "../interpreter/for-worker.js";

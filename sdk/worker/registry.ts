@@ -1,18 +1,18 @@
 /**
  * The processes that a worker knows, by name and version.
  */
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
-import { factsOf, readData, withFacts } from "../../protocol/format.js";
+import { factsOf, readData, withFacts } from "../../runs/format/format.js";
 import { typeOf } from "../../protocol/names.js";
-import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
+import type { StoredInput, Stored, RunningData, StoredData } from "../../runs/format/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
 import type { Activity } from "../library/activity.js";
-import { isLimited } from "../process/limits.js";
-import { acceptInput } from "../process/accepts.js";
-import { bugOf } from "../process/thrown.js";
-import type { AnyProcess, MigrationValues } from "../process/definition.js";
+import { isLimited } from "../workflow/limits.js";
+import { acceptInput } from "../workflow/accepts.js";
+import { bugOf } from "../workflow/thrown.js";
+import type { AnyProcess, MigrationValues } from "../workflow/definition.js";
 
 /** A process with any types of input and result. */
 export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };

@@ -5,19 +5,19 @@
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
 import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
-import type { Json } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { storesOf } from "../client/access.js";
 import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
-import { isProcessData } from "../../protocol/format.js";
-import type { WrittenError } from "../../protocol/run.js";
+import { isProcessData } from "../../runs/format/format.js";
+import type { WrittenError } from "../../runs/format/run.js";
 import type { WholeState } from "../client/states.js";
-import { runOf, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
-import { Runner } from "../process/runner.js";
-import type { Interceptor } from "../process/interceptor.js";
-import { ProcessLog } from "../process/log.js";
+import { runOf, type Completion, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import { Runner } from "../workflow/runner.js";
+import type { Interceptor } from "../workflow/interceptor.js";
+import { ProcessLog } from "../workflow/log.js";
 import { withJournal } from "../values/stored.js";
 import { Registry, type Runnable } from "./registry.js";
 import { originOf } from "./opening.js";

@@ -4,8 +4,8 @@
 import type { Ending } from "../interpreter/for-worker.js";
 import type { Clock } from "../client/clock.js";
 import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import { ProcessLog, type Level } from "../process/log.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import { ProcessLog, type Level } from "../workflow/log.js";
 import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject, type Noun } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";

@@ -3,25 +3,25 @@
  */
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
 import { hasNewKeys, withOlderWays, withRevivedValues, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
-import type { ResultOut, SelectOut, StateOut } from "../../protocol/answers.js";
-import { readData } from "../../protocol/format.js";
+import type { ResultOut, SelectOut, StateOut } from "../../protocol/responses.js";
+import { readData } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
 import { isEndChannel } from "../../protocol/names.js";
-import { caseOps } from "../../protocol/operation.js";
-import { isOwedMark } from "../../protocol/owed.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { isOwedMark } from "../../runs/format/owed.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { callerEndedReason, letterOf, startSelect } from "../../protocol/run.js";
-import type { Gaps, RunningData, StoredData } from "../../protocol/run.js";
-import { interruption, startNow } from "../../protocol/start.js";
+import { callerEndedReason, letterOf, startSelect } from "../../runs/format/run.js";
+import type { Gaps, RunningData, StoredData } from "../../runs/format/run.js";
+import { interruption, startNow } from "../../runs/format/start.js";
 import { continueChildrenOf, type ChildrenOutcome } from "../client/repairs.js";
-import { Runner } from "../process/runner.js";
-import type { Settings } from "../process/settings.js";
+import { Runner } from "../workflow/runner.js";
+import type { Settings } from "../workflow/settings.js";
 import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
 import { isBreak, probeWayOut } from "./broken.js";
-import type { Holder } from "./holder.js";
+import type { Holder } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";
 import type { Runtime } from "./runtime.js";
 

@@ -4,11 +4,11 @@
  * With endpoints, results are stored through the API, as a worker does, and the call is answered with 204. Without
  * endpoints, the new state is the answer. Steps are then stored only with the answer.
  */
-import type { StateOut } from "../../protocol/answers.js";
+import type { StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
-import { withoutPlaces } from "../../protocol/trace.js";
+import { withoutPlaces } from "../../runs/format/trace.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { Namespace } from "../client/namespace.js";
 import { callable, duration, flag, listOf, text, type KindsOf } from "../values/options.js";

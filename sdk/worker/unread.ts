@@ -1,7 +1,7 @@
 /**
  * Warns of signals that a run has not read when it ends.
  */
-import type { ResultOut } from "../../protocol/answers.js";
+import type { ResultOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { inboxName, inboxPrefix, isInboxOf } from "../../protocol/names.js";

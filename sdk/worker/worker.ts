@@ -5,7 +5,7 @@ import { assemble, type Identity } from "./assemble.js";
 import { clientOf, uniqueName } from "./connection.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
-import { startPulse, type Pulse } from "./pulse.js";
+import { startPulse, type Pulse } from "./worker-heartbeat.js";
 import type { Runtime } from "./runtime.js";
 
 /** A running worker. Made by {@link worker}. */

@@ -5,11 +5,11 @@
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Rest } from "../command.js";
-import { openState } from "../draft.js";
-import { closeIfOpen } from "../end.js";
+import { openState } from "../states/draft.js";
+import { closeIfOpen } from "../states/end.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
-import { arm } from "../timer.js";
+import { arm } from "../timers/timer.js";
 import type { Steps, Txn } from "../txn.js";
 import type { Need, StateId } from "../types.js";
 import { firstRow, lastRow, listKey, listLimit, nextQueue, type Row } from "./lists.js";

@@ -5,7 +5,7 @@
  * entry can no longer be refused.
  */
 import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { peekState } from "../draft.js";
+import { peekState } from "../states/draft.js";
 import { keys, pad } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { StateId } from "../types.js";

@@ -1,7 +1,7 @@
 /**
  * The members of a pool: its holders that have `Evict`, and the takes that wait to replace others. A newer take replaces the oldest.
  */
-import type { OpenState } from "../draft.js";
+import type { OpenState } from "../states/draft.js";
 import type { Txn } from "../txn.js";
 import type { Place, State } from "../types.js";
 import { addRow, agePosition, listKey, removeRow } from "./lists.js";

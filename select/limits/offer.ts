@@ -14,8 +14,8 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { readRuleId } from "../../protocol/frozen/limits.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { openState, type Draft } from "../draft.js";
-import { wholeMs } from "../timer.js";
+import { openState, type Draft } from "../states/draft.js";
+import { wholeMs } from "../timers/timer.js";
 import type { Txn } from "../txn.js";
 import type { Offer, StateId, Take } from "../types.js";
 import { addRow, laneKey, positionOf, removeRow } from "./lists.js";

@@ -2,7 +2,7 @@
  * The takes in the code of a paused run. They leave their queues, because the run could not use a place and would keep it.
  * They return with the age of the run, so it keeps its turn.
  */
-import type { Draft } from "../draft.js";
+import type { Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { Select, Take } from "../types.js";

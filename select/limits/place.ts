@@ -3,10 +3,10 @@
  *
  * A handler only notes in `txn.limits.releases` which places go. They go when the entry can no longer be refused.
  */
-import { endsNow, openState, peekState, touch, type Draft } from "../draft.js";
+import { endsNow, openState, peekState, touch, type Draft } from "../states/draft.js";
 import { refuse, type Refusal } from "../outcome.js";
 import type { Extras } from "../command.js";
-import { arm, disarm, wholeMs } from "../timer.js";
+import { arm, disarm, wholeMs } from "../timers/timer.js";
 import type { Txn } from "../txn.js";
 import type { Place, SelectSpec, StateId } from "../types.js";
 import { addMember, memberOf, removeMember } from "./members.js";

@@ -4,11 +4,11 @@
  * A draft has the value of its limit. So open one only when no part of the entry can change a limit any more.
  */
 import { present } from "../../protocol/frozen/present.js";
-import { dataOf } from "../data.js";
-import { peekState, stateExists, type DraftTxn } from "../draft.js";
-import { gateOf, limitIn } from "../gates/stored.js";
+import { dataOf } from "../states/data.js";
+import { peekState, stateExists, type DraftTxn } from "../states/draft.js";
+import { gateOf, limitIn } from "../earlier/gates/stored.js";
 import { dueOf, keys } from "../keys.js";
-import { arm, disarm, wholeMs, type TimerTxn } from "../timer.js";
+import { arm, disarm, wholeMs, type TimerTxn } from "../timers/timer.js";
 import type { Bound, Limit, Need, Settings } from "../types.js";
 import { fitsAt, recent, spreadOf, withStart } from "./starts.js";
 import type { Pool, PoolId } from "./types.js";

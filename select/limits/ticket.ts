@@ -6,10 +6,10 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { readRuleId } from "../../protocol/frozen/limits.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { openState, type Draft } from "../draft.js";
+import { openState, type Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
-import { arm, disarm, wholeMs } from "../timer.js";
+import { arm, disarm, wholeMs } from "../timers/timer.js";
 import type { Txn } from "../txn.js";
 import type { Need, Place, Select, Take } from "../types.js";
 import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.js";

@@ -4,7 +4,7 @@
  * Workers poll by type. So a run that waits for a worker holds up the later runs of its type, and no others.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
-import { peekState } from "../draft.js";
+import { peekState } from "../states/draft.js";
 import { keys } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { Need, StateId } from "../types.js";

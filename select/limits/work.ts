@@ -2,7 +2,7 @@
  * What the handlers of an entry leave to admit.ts. A refusal drops it with the transaction.
  */
 import type { Rest } from "../command.js";
-import type { Draft } from "../draft.js";
+import type { Draft } from "../states/draft.js";
 import type { Offer, Place, Select, StateId } from "../types.js";
 import type { PoolDraft } from "./pool.js";
 import type { PoolId } from "./types.js";

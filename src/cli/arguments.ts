@@ -5,7 +5,7 @@ import { isIPv6 } from "node:net";
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import type { Address } from "../../raft/types.js";
 import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
-import { member } from "../option-kinds.js";
+import { member } from "../node/option-kinds.js";
 import { UsageError } from "./errors.js";
 
 export function whole(min: number, max = 999_999_999): (text: string) => number {

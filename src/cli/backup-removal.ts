@@ -2,9 +2,9 @@
  * `slct backup remove URL`: deletes the continuous backup of a cluster that no longer runs.
  */
 import { removeBackup } from "../../cluster/backup-removal.js";
-import { openObjectStore } from "../../objects/open.js";
-import { countText } from "../../protocol/phrase.js";
-import { variableOf } from "../options.js";
+import { openObjectStore } from "../../cluster/object-store/open.js";
+import { countText } from "../../runs/views/phrase.js";
+import { variableOf } from "../node/options.js";
 import { isStoreUrl, searchOf, type Source } from "./continuous-backup.js";
 import { noteOf, UsageError } from "./errors.js";
 import type { Output } from "./output.js";

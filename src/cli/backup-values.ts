@@ -11,14 +11,14 @@ import { copiesSource } from "../../cluster/values/copies.js";
 import { objectName } from "../../cluster/values/names.js";
 import type { Need } from "../../cluster/values/references.js";
 import { copyValue, storesSource, type Copied, type Source } from "../../cluster/values/sources.js";
-import { openObjectStore } from "../../objects/open.js";
-import { StoreError, type ObjectStore, type Upload } from "../../objects/store.js";
+import { openObjectStore } from "../../cluster/object-store/open.js";
+import { StoreError, type ObjectStore, type Upload } from "../../cluster/object-store/store.js";
 import { has } from "../../protocol/frozen/features.js";
 import { keyText, type Key } from "../../protocol/large-values.js";
-import { countText } from "../../protocol/phrase.js";
+import { countText } from "../../runs/views/phrase.js";
 import { isSlctError } from "../../sdk/client.js";
 import type { Transport } from "../../sdk/client/transport.js";
-import { localValuesOf } from "../config.js";
+import { localValuesOf } from "../node/config.js";
 import { exits, noteOf, Stopped } from "./errors.js";
 
 /** Where a command looks for values. */

@@ -10,9 +10,9 @@ import { withScratch } from "../../cluster/disk/scratch.js";
 import { checkUnused, restoreNode, type Inspected, type NewNode } from "../../cluster/snapshots/restore.js";
 import { rescue } from "../../cluster/rescue.js";
 import { SlctError } from "../../sdk/client.js";
-import { ConfigError, parseConfig } from "../config.js";
+import { ConfigError, parseConfig } from "../node/config.js";
 import { newEmbeddedNode } from "../embedded/new-node.js";
-import { flagOf, variableOf } from "../options.js";
+import { flagOf, variableOf } from "../node/options.js";
 import { remove } from "./backup-removal.js";
 import {
   apartText,

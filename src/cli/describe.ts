@@ -2,8 +2,8 @@
  * States for people: what they wait for as Go would write it, what they got, and what went wrong.
  */
 import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
-import { caseOps } from "../../protocol/operation.js";
-import { see } from "../../protocol/summary.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { see } from "../../runs/views/summary.js";
 import { fetchHints, valueText } from "./json.js";
 import type { Suggest } from "./suggestions.js";
 import { ageText, visible } from "./text.js";

@@ -2,7 +2,7 @@
  * Reads a large value from the nodes as a stream, and checks its hash.
  */
 import { createHash } from "node:crypto";
-import type { Upload } from "../../objects/store.js";
+import type { Upload } from "../../cluster/object-store/store.js";
 import { parseKey } from "../../protocol/large-values.js";
 import { SlctError, type CallOptions } from "../../sdk/client.js";
 import type { Transport } from "../../sdk/client/transport.js";

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { SelectOut, StateOut } from "../../sdk/client.js";
 import { statePath } from "../../protocol/paths.js";
-import { onSignal } from "../signals.js";
+import { onSignal } from "../node/signals.js";
 import { isPassing, Unfinished, UsageError } from "./errors.js";
 import { readText } from "./input.js";
 import { valueOf, writeJson } from "./json.js";

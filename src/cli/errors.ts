@@ -3,7 +3,7 @@
  *
  * The codes are those of sysexits.h, which other tools and systemd know.
  */
-import { StoreError, type StoreErrorKind } from "../../objects/store.js";
+import { StoreError, type StoreErrorKind } from "../../cluster/object-store/store.js";
 import { Failure, isSlctError, type SlctError, type SlctErrorCode } from "../../sdk/client.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { visible } from "./text.js";

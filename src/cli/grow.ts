@@ -7,7 +7,7 @@ import { replaceFile } from "../../cluster/disk/directory.js";
 import { readIdentity } from "../../cluster/disk/identity.js";
 import { lockDirectory } from "../../cluster/disk/lock.js";
 import { StorageError } from "../../cluster/disk/storage-error.js";
-import { openObjectStore } from "../../objects/open.js";
+import { openObjectStore } from "../../cluster/object-store/open.js";
 import { openConnection } from "../embedded/connection.js";
 import { readEndpoint } from "../embedded/endpoint-file.js";
 import { fileNames } from "../embedded/folder.js";

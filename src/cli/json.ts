@@ -2,9 +2,9 @@
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
-import type { Json } from "../../protocol/answers.js";
-import { countText } from "../../protocol/phrase.js";
-import { readableJson, referencesIn, referenceText } from "../../protocol/value-text.js";
+import type { Json } from "../../protocol/responses.js";
+import { countText } from "../../runs/views/phrase.js";
+import { readableJson, referencesIn, referenceText } from "../../runs/views/value-text.js";
 import { isUint8Array, toBase64 } from "../../sdk/values/bytes.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { UsageError } from "./errors.js";

@@ -1,7 +1,7 @@
 /**
  * Runs a command with the streams, the variables and the signals of this process.
  */
-import { onSignal } from "../signals.js";
+import { onSignal } from "../node/signals.js";
 import { exits } from "./errors.js";
 import type { Invocation } from "./invocation.js";
 import { runCommand } from "./program.js";

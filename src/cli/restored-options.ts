@@ -2,7 +2,7 @@
  * Tells the operator of a restore which options have protected the data of the old cluster.
  */
 import type { Contents } from "../../cluster/backup-contents.js";
-import { flagOf, options, variableOf } from "../options.js";
+import { flagOf, options, variableOf } from "../node/options.js";
 import { noteOf } from "./errors.js";
 import { spanText } from "./text.js";
 

@@ -5,7 +5,7 @@ import { createReadStream } from "node:fs";
 import { addAbortSignal } from "node:stream";
 import { Option } from "@commander-js/extra-typings";
 import { valueBytesMax } from "../../protocol/large-values.js";
-import { byteCountText } from "../../protocol/value-text.js";
+import { byteCountText } from "../../runs/views/value-text.js";
 import type { Json } from "../../sdk/client.js";
 import { key } from "./arguments.js";
 import { UsageError } from "./errors.js";

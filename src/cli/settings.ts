@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { baseUrl } from "../../api/addresses.js";
+import { baseUrl } from "../../api/wire/addresses.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { namedFolder, nearestFolder } from "./embedded-folder.js";

@@ -1,7 +1,7 @@
 /**
  * The answer of `GET /cluster` for people: a table of the members, and what is wrong.
  */
-import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
+import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
 import { backupText } from "../../protocol/backup.js";
 import { writeJson } from "./json.js";
 import type { Columns, Output } from "./output.js";

@@ -3,7 +3,7 @@
  */
 import type { OptionValues } from "@commander-js/extra-typings";
 import { parseKey } from "../../protocol/large-values.js";
-import { flagOf } from "../options.js";
+import { flagOf } from "../node/options.js";
 import { visible } from "./text.js";
 
 /** @param command its words and options. @param names its arguments, which may be any text */

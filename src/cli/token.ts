@@ -3,7 +3,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { hashOf, parseTokens, writeRights, type Rights } from "../../api/access/tokens.js";
-import { memberIdPattern } from "../../api/addresses.js";
+import { memberIdPattern } from "../../api/wire/addresses.js";
 import { UsageError } from "./errors.js";
 
 export function newToken(name: string, given: Partial<Rights>): { readonly Token: string; readonly Line: string } {

@@ -12,7 +12,7 @@ import { StorageError } from "../../cluster/disk/storage-error.js";
 import { closedLinks } from "../../cluster/links.js";
 import { freePorts, isFree } from "../cli/local/free-ports.js";
 import { newToken } from "../cli/token.js";
-import { idleSignals } from "../signals.js";
+import { idleSignals } from "../node/signals.js";
 import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
 import { saltVariable } from "./fingerprint.js";
 import { fileNames, newClusterId, nodeId, problemOf } from "./folder.js";
@@ -67,7 +67,7 @@ async function run(): Promise<void> {
     watchFolder(endpoint);
     if (!existsSync(main)) users.onUninstalled();
   }, watchMs);
-  const { runProgram } = await import("../program.js");
+  const { runProgram } = await import("../node/program.js");
   // With only one token the lines of changes tell nothing, and they would push all others out of the log.
   const stop = await runProgram({
     openLinks: noLinks,

@@ -8,7 +8,7 @@ import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer, type AddressInfo, type Socket } from "node:net";
-import type { LogListener } from "../process.js";
+import type { LogListener } from "../node/process.js";
 import type { Control } from "./endpoint-file.js";
 import { receive, send, type ToNode } from "./messages.js";
 

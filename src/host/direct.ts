@@ -5,7 +5,7 @@ import { problems } from "../../api/error-table.js";
 import { HttpRefusal, refusalOf } from "../../api/problem.js";
 import type { SessionHost } from "../../api/sessions/host.js";
 import { errorCodes } from "../../protocol/errors.js";
-import type { Host } from "../../sdk/host/host.js";
+import type { Host } from "./worker/host.js";
 import { isSlctError } from "../../sdk/values/errors.js";
 
 export function directHost(host: Host): SessionHost {

@@ -6,10 +6,10 @@
 import type { IncomingMessage, Server } from "node:http";
 import express, { type NextFunction, type Request, type Response, type Router } from "express";
 import type { Logger } from "pino";
-import { unbufferedHeaders } from "../../api/event-stream.js";
-import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http.js";
+import { unbufferedHeaders } from "../../api/http/event-stream.js";
+import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http/http-server.js";
 import { report } from "../../api/log.js";
-import { PageGuard } from "../../api/page-guard.js";
+import { PageGuard } from "../../api/access/page-guard.js";
 import type { ApiLimits } from "../../api/rules.js";
 import type { Sessions } from "../../api/sessions/sessions.js";
 import { linesType } from "../../protocol/batch.js";

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { schedules, scheduler } from "../../sdk/schedules.js";
 import { activity, implement, workflow, type Implementation, type Runnable } from "../../sdk/sdk.js";
-import { createTestCluster } from "../../testkit/testing.js";
+import { createTestCluster } from "../../src/testing/testing.js";
 
 let cluster: ReturnType<typeof createTestCluster>;
 beforeEach(() => void (cluster = createTestCluster({ namespace: "shop" })));

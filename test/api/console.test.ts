@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { isFromThisMachine } from "../../api/page-guard.js";
+import { isFromThisMachine } from "../../api/access/page-guard.js";
 import { startLocalServer } from "./local-server.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-console-"));

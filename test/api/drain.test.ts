@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Drain } from "../../api/drain.js";
+import { Drain } from "../../api/http/drain.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
 
 let drain: Drain;

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { compactJson } from "../../api/wire/json-reader.js";
-import { Random } from "../../protocol/random.js";
+import { Random } from "../../runs/format/random.js";
 
 const limits = { jsonDepthMax: 64, jsonValuesMax: 50_000 };
 /** `Aa` and `BB` have the same hash, and two keys have a second spelling. */

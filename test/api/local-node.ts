@@ -4,7 +4,7 @@
 import { systemTime, type Time } from "../../cluster/environment.js";
 import type { Node } from "../../cluster/node.js";
 import { Backups } from "../../cluster/snapshots/backups.js";
-import { MemoryNode } from "../../testkit/memory-node.js";
+import { MemoryNode } from "../../src/testing/memory-node.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Settings } from "../../select/types.js";
 import { readViewOf } from "../cluster/snapshots/read-view.js";

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import type { MemoryLimits } from "../../api/memory/memory.js";
 import { Claim, parsedBytesOf, Room } from "../../api/memory/room.js";
-import type { ProblemOut } from "../../protocol/answers.js";
+import type { ProblemOut } from "../../protocol/responses.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { startLocalServer } from "./local-server.js";
 

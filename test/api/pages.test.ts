@@ -1,8 +1,8 @@
 /** The pages of the manual that are generated from the tables of the API. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { httpErrorsPage } from "../../scripts/reference/http-errors.js";
-import { routesPage } from "../../scripts/reference/routes.js";
+import { httpErrorsPage } from "../../tools/reference/http-errors.js";
+import { routesPage } from "../../tools/reference/routes.js";
 
 test.each([
   ["docs/api/errors.md", httpErrorsPage],

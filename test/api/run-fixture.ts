@@ -5,7 +5,7 @@
 import { Ajv } from "ajv";
 import { expect } from "vitest";
 import { openapiDocument } from "../../api/openapi/document.js";
-import type { ProblemOut } from "../../protocol/answers.js";
+import type { ProblemOut } from "../../protocol/responses.js";
 import type { FindingsOut } from "../../protocol/inspection.js";
 import type { RetryOut, RunOut, RunsChangedOut, RunsOut, TimelineOut } from "../../protocol/runs.js";
 import { cluster } from "../sdk/cluster-fixture.js";

@@ -1,6 +1,6 @@
 /** A node ends the attempts of a worker that has only HTTP, and the SDK ends its own. Both must store the same. */
 import { expect, test } from "vitest";
-import { Random } from "../../protocol/random.js";
+import { Random } from "../../runs/format/random.js";
 import type { TaskOut } from "../../protocol/runs.js";
 import { activity, Failure, implement, type Activity } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";

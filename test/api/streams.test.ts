@@ -1,6 +1,6 @@
 /** The route of docs/api/streams.md. Who may use it: access.test.ts. */
 import { expect, test } from "vitest";
-import type { StreamOut } from "../../protocol/streams.js";
+import type { StreamOut } from "../../runs/format/streams.js";
 import { encrypted, process } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, run } from "./run-fixture.js";

@@ -1,8 +1,8 @@
 /** The types of request bodies say the same as their schemas. The compiler checks it. */
 import { expectTypeOf, test } from "vitest";
-import type { BodyOf, bodySchemas } from "../../api/bodies.js";
+import type { BodyOf, bodySchemas } from "../../api/schemas/bodies.js";
 import type * as requests from "../../protocol/requests.js";
-import type { Schema, Static } from "../../api/schema.js";
+import type { Schema, Static } from "../../api/schemas/schema.js";
 import type * as runs from "../../protocol/runs.js";
 
 interface Bodies {

@@ -4,7 +4,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { leaseMsOf } from "../../api/wire/query.js";
 import { process } from "../../sdk/sdk.js";
-import { createTestCluster } from "../../testkit/testing.js";
+import { createTestCluster } from "../../src/testing/testing.js";
 
 const callback = (For: number | string) => ({ Type: 1, URI: "http://worker", Retry: { For } });
 

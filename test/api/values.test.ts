@@ -13,7 +13,7 @@ import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import type { ApiOptions } from "../../api/server.js";
 import { openValueStore } from "../../cluster/values/value-store.js";
-import { openObjectStore } from "../../objects/open.js";
+import { openObjectStore } from "../../cluster/object-store/open.js";
 import { objectBytesMax, parseKey } from "../../protocol/large-values.js";
 import { startLocalServer, tightOptions, type LocalServer } from "./local-server.js";
 

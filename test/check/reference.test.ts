@@ -5,10 +5,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { codeRows } from "../../scripts/reference/error-codes.js";
-import { earlierNames } from "../../scripts/reference/markdown.js";
-import { referencePages } from "../../scripts/reference/pages.js";
-import { codesIn } from "../../scripts/reference/thrown-codes.js";
+import { codeRows } from "../../tools/reference/error-codes.js";
+import { earlierNames } from "../../tools/reference/markdown.js";
+import { referencePages } from "../../tools/reference/pages.js";
+import { codesIn } from "../../tools/reference/thrown-codes.js";
 import { errorCodes } from "../../protocol/errors.js";
 import { listFiles, root } from "../tidy/sources.js";
 
@@ -44,7 +44,7 @@ function programOf(files: readonly string[]): ts.Program {
 }
 
 test("every exported name has a docstring", () => {
-  const entries = ["sdk/client.ts", "sdk/sdk.ts", "testkit/testing.ts"];
+  const entries = ["sdk/client.ts", "sdk/sdk.ts", "src/testing/testing.ts"];
   const program = programOf([...entries, "sdk/client/operations.ts"]);
   expect(entries.flatMap((entry) => undocumented(program, entry))).toEqual([]);
   expect(undocumented(program, "sdk/client/operations.ts"), "a file that is not public").toContain(
@@ -66,7 +66,7 @@ test("the names that the reference leaves out are on the page of earlier names",
 test("the table of error codes has those of the sources, and no others", { timeout: 300_000 }, () => {
   // The findings of `check`, the problems of runs and the ends of a host's sessions have a `code` too.
   const others = ["code_changed", "no_version", "given_back", "stopped", "internal"];
-  const files = listFiles("sdk/*.ts", "runs/*.ts", "protocol/*.ts", "testkit/*.ts", "src/embedded/*.ts");
+  const files = listFiles("sdk/*.ts", "runs/*.ts", "protocol/*.ts", "src/testing/*.ts", "src/embedded/*.ts");
   const thrown = files
     .filter((path) => !path.startsWith("sdk/worker/check/"))
     .flatMap((path) => codesIn(read(path)))

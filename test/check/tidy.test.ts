@@ -28,16 +28,20 @@ describe("imports", () => {
     check(violations, { path: "protocol/x.ts", text: `import { a } from "ajv";` });
     check(violations, { path: "sdk/session/x.ts", text: `import type { a } from "../client/clock.js";` });
     check(violations, { path: "sdk/worker/x.ts", text: `import { a } from "../interpreter/commit.js";` });
-    check(violations, { path: "sdk/process/x.ts", text: `import { a } from "../interpreter/for-worker.js";` });
+    check(violations, { path: "sdk/workflow/x.ts", text: `import { a } from "../interpreter/for-worker.js";` });
+    check(violations, { path: "protocol/x.ts", text: `import type { a } from "../runs/format/run.js";` });
+    check(violations, { path: "runs/format/x.ts", text: `import type { a } from "../views/summary.js";` });
+    check(violations, { path: "runs/views/x.ts", text: `import type { a } from "../rules/settle.js";` });
+    check(violations, { path: "runs/rules/x.ts", text: `import type { a } from "../requests/read.js";` });
     check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });
   });
 
   test.for([
-    ["select/gates/x.ts", "../../protocol/waiting.js"],
-    ["select/x.ts", "./inspect/problems.js"],
+    ["select/states/x.ts", "../../runs/views/waiting.js"],
+    ["select/x.ts", "../cluster/inspect/problems.js"],
     ["protocol/frozen/x.ts", "../duration.js"],
     ["cluster/applier.ts", "../protocol/names.js"],
-    ["cluster/members/configuration.ts", "../../select/inspect/state.js"],
+    ["cluster/members/configuration.ts", "../inspect/state.js"],
   ] as const)("of what replicas compute are frozen: %s cannot import %s", ([path, target]) => {
     expect(violations(parseSource(path, `import { a } from "${target}";`))).toHaveLength(1);
   });
@@ -106,9 +110,11 @@ describe("purity", () => {
   test("the cores have no clock, chance, promises or process", () => {
     const banned =
       /^(Date|performance|process|Promise|fetch|set(Timeout|Interval|Immediate)|queueMicrotask|console|crypto)$/;
+    const pure = /^(protocol|raft|select|runs\/(format|views|rules)|cluster\/inspect|sdk\/(interpreter|session))\//;
     const rule = ({ path, tree }: Source) => {
-      if (!/^(protocol|raft|select|sdk\/(interpreter|session))\//.test(path)) return [];
-      const parsesTime = ({ parent }: ts.Node) => path.startsWith("protocol/") && parent.getText(tree) === "Date.parse";
+      if (!pure.test(path)) return [];
+      const parsesTime = ({ parent }: ts.Node) =>
+        /^(protocol|runs)\//.test(path) && parent.getText(tree) === "Date.parse";
       const isImpure = (node: ts.Node) =>
         (ts.isIdentifier(node) && banned.test(node.text) && !isMemberName(node) && !parsesTime(node)) ||
         (ts.isPropertyAccessExpression(node) && node.getText(tree) === "Math.random") ||
@@ -148,7 +154,7 @@ test("code asks for a feature by its name, and compares no cluster version with 
   // Versions of states are compared with 0 only. The simulator's model is a second opinion, so it has its own numbers.
   const comparison = /^(.*version(Of|In)?(\(.*\))? ([<>]=?|[!=]==) [1-9]\d*|[1-9]\d* ([<>]=?|[!=]==) \S*version\S*)$/i;
   const rule = ({ path, tree }: Source) => {
-    if (!/^(api|cluster|console|select|src|testkit)\//.test(path)) return [];
+    if (!/^(api|cluster|console|select|src)\//.test(path)) return [];
     return [...nodesOf(tree)]
       .filter((node) => ts.isBinaryExpression(node) && comparison.test(node.getText(tree)))
       .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
@@ -156,10 +162,10 @@ test("code asks for a feature by its name, and compares no cluster version with 
   check(rule, { path: "cluster/x.ts", text: `if (versionIn(store) > 1 || (await node.cluster()).version === 2) f();` });
 });
 
-test("only protocol/format.ts knows the layouts of a run, and tells the kind of an entry from its members", () => {
+test("only runs/format/format.ts knows the layouts of a run, and tells the kind of an entry from its members", () => {
   const ownMembers = /^"(at|did|left|last|closed|keyed|kept|told|given|refused|wentOn)"$/;
   const rule = ({ path, tree }: Source) => {
-    if (!/^(api|console|protocol|runs|sdk|src|testkit)\//.test(path) || path === "protocol/format.ts") return [];
+    if (!/^(api|console|protocol|runs|sdk|src)\//.test(path) || path === "runs/format/format.ts") return [];
     const isMemberTest = (node: ts.Node) =>
       ts.isBinaryExpression(node) &&
       node.operatorToken.kind === ts.SyntaxKind.InKeyword &&

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { StoreError } from "../../objects/store.js";
+import { StoreError } from "../../cluster/object-store/store.js";
 import { exitCodeOf, exits, messageOf, UsageError } from "../../src/cli/errors.js";
 import { readJson, valueOf, writeJson } from "../../src/cli/json.js";
 import { placeOf, writeContexts } from "../../src/cli/settings.js";

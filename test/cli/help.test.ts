@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { commandsOf, commandsPage } from "../../scripts/reference/commands.js";
+import { commandsOf, commandsPage } from "../../tools/reference/commands.js";
 import { notes } from "../../src/cli/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
 

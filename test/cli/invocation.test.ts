@@ -1,6 +1,6 @@
 /** The command uses the streams, the variables and the `fetch` that it is given. */
 import { afterAll, expect, test } from "vitest";
-import { createTestCluster } from "../../testkit/testing.js";
+import { createTestCluster } from "../../src/testing/testing.js";
 import { invoke } from "./invoke.js";
 
 const cluster = createTestCluster();

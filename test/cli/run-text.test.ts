@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import stringWidth from "string-width";
 import { expect, test } from "vitest";
 import type { RecordOut, RunOut } from "../../protocol/runs.js";
-import { traceLines } from "../../protocol/trace.js";
+import { traceLines } from "../../runs/format/trace.js";
 import { runText } from "../../src/cli/runs/run-text.js";
 import type { Timeline } from "../../src/cli/runs/tree.js";
 import { suggester } from "../../src/cli/suggestions.js";

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { rowsOf } from "../../console/timeline/rows.js";
 import { placeOf, scaleOf, ticksOf } from "../../console/timeline/scale.js";
 import type { RecordOut } from "../../protocol/runs.js";
-import { slicesOf, type Piece } from "../../protocol/time-spent.js";
+import { slicesOf, type Piece } from "../../runs/views/time-spent.js";
 
 const nowMs = 1000;
 const dayMs = 86_400_000;

@@ -8,7 +8,7 @@ import { readFigures } from "../../tools/bench/figures.js";
 import { childrenOf } from "../../tools/bench/load/usage.js";
 import { isAlive, waitFor } from "./harness.js";
 
-const script = join(import.meta.dirname, "../../dist/scripts/bench.js");
+const script = join(import.meta.dirname, "../../dist/tools/bench/main.js");
 
 /**
  * Whether the process already runs its own program and not that of its parent. Node.js waits without doing anything

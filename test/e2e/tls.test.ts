@@ -16,7 +16,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { mainFile } from "../../src/cli/local/node-process.js";
 import { waitFor } from "./harness.js";
 import { needs } from "../needs.js";
-import { readCertificate } from "../../src/files.js";
+import { readCertificate } from "../../src/node/files.js";
 
 let dir: string;
 let node: ChildProcess;

@@ -14,7 +14,7 @@ test.runIf(needs("python3.11"))(
   async () => {
     const python = "python3.11";
     const flags = ["--minutes", "0.25", "--rate", "2", "--kill-seconds", "2", "--seed", "1", "--python", python];
-    const { stdout } = await promisify(execFile)(process.execPath, [builtFile("scripts/soak.js"), ...flags], {
+    const { stdout } = await promisify(execFile)(process.execPath, [builtFile("tools/soak/main.js"), ...flags], {
       timeout: limitMs,
     });
     const { violations, counts } = JSON.parse(stdout) as SoakReport;

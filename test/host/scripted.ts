@@ -3,10 +3,10 @@
  */
 import { Ajv } from "ajv";
 import { onTestFinished } from "vitest";
-import { Host } from "../../sdk/host/host.js";
-import { errorSchema } from "../../sdk/host/schemas.js";
-import { hostMessage } from "../../sdk/host/sent-schemas.js";
-import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
+import { Host } from "../../src/host/worker/host.js";
+import { errorSchema } from "../../src/host/worker/schemas.js";
+import { hostMessage } from "../../src/host/worker/sent-schemas.js";
+import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
 import type { Line } from "./raw-worker.js";
 
 /** It yields the commands of a turn, and gets the next event. `Op` counts up by itself unless it is given. */

@@ -2,7 +2,7 @@
  * A worker that loses its host, and a host that loses its worker.
  */
 import { expect, test } from "vitest";
-import type { SentRequest } from "../../testkit/testing.js";
+import type { SentRequest } from "../../src/testing/testing.js";
 import { waitFor } from "../e2e/harness.js";
 import type { Line } from "./raw-worker.js";
 import { hostedCluster, Scripted, type Code } from "./scripted.js";

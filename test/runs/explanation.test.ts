@@ -3,8 +3,8 @@
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { adviceOf, controlsOf } from "../../console/run/controls.js";
-import type { Action } from "../../protocol/advice.js";
-import { explain, explainBriefly } from "../../protocol/explanation.js";
+import type { Action } from "../../runs/views/advice.js";
+import { explain, explainBriefly } from "../../runs/views/explanation.js";
 import type { LinkOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { inboxPrefix } from "../../protocol/names.js";

@@ -1,7 +1,7 @@
 /** What a step notes for the timeline, and that its name has no meaning there. */
 import { expect, test } from "vitest";
-import { summarize } from "../../protocol/step-summary.js";
-import { tokensOf } from "../../protocol/timeline-tokens.js";
+import { summarize } from "../../runs/format/step-summary.js";
+import { tokensOf } from "../../runs/views/timeline-tokens.js";
 import { activity, encrypted, implement, process, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, startWorker } from "./fixture.js";

@@ -41,7 +41,7 @@ export const scenarios: Catalogue = {
   page: "test/scenarios/scenarios.md",
   letters: "A-N",
   // IDs in the titles of these tests belong to other lists.
-  covers: (file) => !/^test\/(api\/|select\/|sdk\/|faults\/sdk\/process\/|check\/scenarios)/.test(file),
+  covers: (file) => !/^test\/(api\/|select\/|sdk\/|faults\/sdk\/workflow\/|check\/scenarios)/.test(file),
 };
 
 export const sdkRows: Catalogue = {

@@ -4,11 +4,11 @@
 import type { NodeId } from "../../raft/types.js";
 import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
 import type { Command } from "../../select/command.js";
-import { waitersIn } from "../../select/chan.js";
+import { waitersIn } from "../../select/channels/chan.js";
 import { keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Outcome } from "../../select/outcome.js";
-import type { PendingRecord } from "../../select/pending.js";
+import type { PendingRecord } from "../../select/leases/pending.js";
 import type { Chan, Demand, State } from "../../select/types.js";
 import { settings } from "../select/engine-fixture.js";
 import { Timeline } from "./timeline.js";

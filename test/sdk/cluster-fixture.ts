@@ -2,9 +2,9 @@
  * One cluster in memory for each test of a file, and a process to run on it.
  */
 import { afterEach, beforeEach } from "vitest";
-import type { RunningData } from "../../protocol/run.js";
+import type { RunningData } from "../../runs/format/run.js";
 import { process, type Failure, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
-import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../testkit/testing.js";
+import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../src/testing/testing.js";
 
 /** The cluster of the current test, in files that call {@link useTestCluster}. */
 export let cluster: TestCluster;

@@ -2,7 +2,7 @@
  * The short way for plain values must give what JSON gives, and must leave every other value to the full rules.
  */
 import { expect, test } from "vitest";
-import { Random } from "../../protocol/random.js";
+import { Random } from "../../runs/format/random.js";
 import { checkPlain, restore, store } from "../../sdk/values/json.js";
 import { depthMax, plainCopy } from "../../sdk/values/plain.js";
 import { survey } from "../../sdk/values/size.js";

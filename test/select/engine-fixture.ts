@@ -6,7 +6,7 @@ import { compareDue, isDeadlineKey, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, PutCommand } from "../../select/command.js";
 import type { Answer, Effect, Refusal } from "../../select/outcome.js";
-import type { PendingRecord } from "../../select/pending.js";
+import type { PendingRecord } from "../../select/leases/pending.js";
 import type { Demand, Ref, SelectSpec } from "../../select/types.js";
 import { MapView } from "../../select/view.js";
 

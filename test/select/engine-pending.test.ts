@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { PendingStates } from "../../select/pending.js";
+import { PendingStates } from "../../select/leases/pending.js";
 import { Random } from "../../tools/random.js";
 
 test("finds the oldest state under any prefix, as a scan would", () => {

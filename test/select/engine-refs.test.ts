@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../select/command.js";
-import type { PendingRecord } from "../../select/pending.js";
+import type { PendingRecord } from "../../select/leases/pending.js";
 import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-fixture.js";
 
 describe("plain requests", () => {

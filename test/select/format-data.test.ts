@@ -3,7 +3,7 @@
  * record of the state, large data has a record of its own.
  */
 import { describe, expect, test } from "vitest";
-import { dataInStateMax, dataOf } from "../../select/data.js";
+import { dataInStateMax, dataOf } from "../../select/states/data.js";
 import { keys } from "../../select/keys.js";
 import type { Raw, State } from "../../select/types.js";
 import { TestEngine, now, put } from "./engine-fixture.js";

@@ -3,7 +3,7 @@
  * part of the record of its channel, others have records of their own.
  */
 import { describe, expect, test } from "vitest";
-import { waitersIn } from "../../select/chan.js";
+import { waitersIn } from "../../select/channels/chan.js";
 import { keys } from "../../select/keys.js";
 import type { CaseSpec, Chan, Waiter } from "../../select/types.js";
 import { TestEngine, put } from "./engine-fixture.js";

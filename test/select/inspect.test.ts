@@ -1,7 +1,7 @@
 /** The stored form of a history, and the bounds of the memory of traffic. */
 import { expect, test } from "vitest";
-import { changesOf } from "../../select/history.js";
-import { groupOf, namesMax, Traffic } from "../../select/inspect/traffic.js";
+import { changesOf } from "../../select/states/history.js";
+import { groupOf, namesMax, Traffic } from "../../cluster/inspect/traffic.js";
 import type { State } from "../../select/types.js";
 
 test("a history of cluster version 2 is read", () => {

@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import { newestVersion } from "../../protocol/frozen/features.js";
-import { removedMax } from "../../select/chan.js";
-import { checkJournal, entriesOf, journalMax } from "../../select/journal.js";
+import { removedMax } from "../../select/channels/chan.js";
+import { checkJournal, entriesOf, journalMax } from "../../select/states/journal.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
 import { now, put, TestEngine } from "./engine-fixture.js";

@@ -3,9 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { newestVersion } from "../../protocol/frozen/features.js";
-import { removedMax } from "../../select/chan.js";
+import { removedMax } from "../../select/channels/chan.js";
 import { dueOf, keys } from "../../select/keys.js";
-import type { Deadline } from "../../select/timer.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { Chan } from "../../select/types.js";
 import { put, recv, send, settings, TestEngine } from "./engine-fixture.js";
 

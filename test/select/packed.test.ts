@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { listChans, listStates, readChan, readState, type Readable } from "../../cluster/requests/queries.js";
 import { features } from "../../protocol/frozen/features.js";
-import { changesOf } from "../../select/history.js";
+import { changesOf } from "../../select/states/history.js";
 import { rawOf } from "../../select/json.js";
 import { compareKeys, keys } from "../../select/keys.js";
-import { packedBytesMax } from "../../select/packing.js";
+import { packedBytesMax } from "../../select/states/packing.js";
 import type { PutCommand } from "../../select/command.js";
 import type { State } from "../../select/types.js";
 import { Random } from "../../tools/random.js";

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { newestVersion } from "../../protocol/frozen/features.js";
-import { pollBytesMax } from "../../select/poll.js";
+import { pollBytesMax } from "../../select/leases/poll.js";
 import { now, poll, put, ref, TestEngine } from "./engine-fixture.js";
 
 const data = Buffer.from(JSON.stringify("订".repeat(pollBytesMax / 8)));

@@ -7,7 +7,7 @@ import { compareDue, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Entry } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
-import type { Deadline } from "../../select/timer.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { State } from "../../select/types.js";
 import { compareRecords, findDeadline, modelNames } from "../../tools/sim/model/compare.js";
 import { Random } from "../../tools/random.js";

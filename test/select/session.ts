@@ -3,9 +3,9 @@
  * invariants checked after every entry.
  */
 import { InvariantError } from "../../protocol/frozen/invariant.js";
-import { chanSeen, waitersIn } from "../../select/chan.js";
-import { dataOf } from "../../select/data.js";
-import { entriesOf } from "../../select/journal.js";
+import { chanSeen, waitersIn } from "../../select/channels/chan.js";
+import { dataOf } from "../../select/states/data.js";
+import { entriesOf } from "../../select/states/journal.js";
 import { compareDue, dueOf, isDeadlineKey, keys } from "../../select/keys.js";
 import { unpackAll } from "../../tools/sim/model/packed.js";
 import { Machine } from "../../select/machine.js";

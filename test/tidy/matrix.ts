@@ -1,5 +1,6 @@
 /**
- * Who may import whom: one row per folder, the first matching row counts. A row that is not closed may import protocol/.
+ * Who may import whom: one row per folder, the first matching row counts. A row that is not closed may also
+ * import protocol/ and the pure parts of runs/.
  */
 import type { Import, Source } from "./sources.js";
 
@@ -9,14 +10,14 @@ interface Row {
   readonly may: readonly RegExp[];
   /** For types only. */
   readonly mayTypes?: readonly RegExp[];
-  /** Of protocol/, only what the row names. */
+  /** Of the shared folders, only what the row names. */
   readonly isClosed?: true;
 }
 
 const anything = /^/;
 const builtin = /^node:/;
 const syntax = /^(estree|eslint-scope)$/;
-const outside = /^(?!(api|cluster|console|examples|objects|raft|runs|scripts|sdk|select|src|test|testkit|tools)\/)/;
+const outside = /^(?!(api|cluster|console|examples|raft|runs|scripts|sdk|select|src|test|tools)\/)/;
 const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
 const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
 /** The only files through which other folders enter the interpreter. */
@@ -27,16 +28,16 @@ const openSdk = /^sdk\/(?!interpreter\/(?!for-))/;
 const client = /^sdk\/client(\/|\.ts$)/;
 
 /** What the parts of a node promise each other, each with a production and a simulated side. */
-const seams = /^cluster\/(node|host|links|storage|environment|config|failpoint)\.ts$/;
+const seams = /^cluster\/(node|replica-context|links|storage|environment|config|failpoint)\.ts$/;
 
 /** A room of `cluster/` sees itself, the seams, and these other rooms. */
 const rooms: Readonly<Record<string, readonly string[]>> = {
   disk: [],
-  requests: [],
+  requests: ["inspect"],
   callbacks: [],
   health: [],
   log: ["disk"],
-  store: ["disk"],
+  store: ["disk", "inspect"],
   peers: ["disk"],
   members: ["disk", "requests", "health"],
   snapshots: ["disk", "log", "store", "peers", "members"],
@@ -45,7 +46,7 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
 };
 const outsideOfCluster = [
   within("raft", "select"),
-  /^(cluster\/codec|objects\/(store|transfer))\.ts$/,
+  /^cluster\/(codec|object-store\/(store|transfer))\.ts$/,
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue|ipaddr\.js)$/,
 ];
@@ -56,22 +57,29 @@ const clusterRows = Object.entries(rooms).map(([room, others]): Row => ({
   mayTypes: clusterTypes,
 }));
 
-const library = [sdk("library", "process", "values"), client];
+const library = [sdk("library", "workflow", "values"), client];
 
 /** Replicas of two releases must compute the same records from an entry: protocol/frozen/README.md. */
 const frozen = within("protocol/frozen");
-const engine = /^select\/(?!inspect\/)/;
+const engine = within("select");
+const shared = within("protocol", "runs/format", "runs/views", "runs/rules");
 /** Outside of the engine, these decide what an entry writes. */
 const applying = /^cluster\/(applier|codec|members\/configuration|store\/(overlay|record))\.ts$/;
 
 export const matrix: readonly Row[] = [
   { from: frozen, may: [frozen], isClosed: true },
-  { from: within("protocol"), may: [] },
+  { from: within("protocol"), may: [within("protocol")], isClosed: true },
+  { from: within("runs/format"), may: [within("protocol", "runs/format")], isClosed: true },
+  { from: within("runs/views"), may: [within("protocol", "runs/format", "runs/views")], isClosed: true },
+  { from: within("runs/rules"), may: [] },
   { from: within("raft"), may: [within("raft"), /^protocol\/frozen\/invariant\.ts$/], isClosed: true },
-  { from: within("objects"), may: [within("objects"), builtin, /^(aws4fetch|@aws-sdk\/credential-provider-node)$/] },
-  { from: within("runs"), may: [within("runs")] },
+  {
+    from: within("cluster/object-store"),
+    may: [within("cluster/object-store"), builtin, /^(aws4fetch|@aws-sdk\/credential-provider-node)$/],
+  },
+  { from: within("runs/requests"), may: [within("runs")] },
   { from: engine, may: [engine, frozen], mayTypes: [within("protocol")], isClosed: true },
-  { from: within("select/inspect"), may: [within("select")] },
+  { from: within("cluster/inspect"), may: [within("cluster/inspect", "select")] },
   {
     from: applying,
     may: [
@@ -92,7 +100,7 @@ export const matrix: readonly Row[] = [
     from: within("api"),
     may: [
       within("api", "runs"),
-      /^select\/(types|command|outcome|restore|run-state|gates\/translation)\.ts$/,
+      /^select\/(types|command|outcome|restore|states\/run-state|earlier\/gates\/translation)\.ts$/,
       builtin,
       /^(express|ajv|prom-client)(\/|$)/,
     ],
@@ -102,13 +110,17 @@ export const matrix: readonly Row[] = [
   { from: sdk("interpreter"), may: [sdk("interpreter", "values")] },
   { from: sdk("session"), may: [sdk("session", "values")] },
   { from: client, may: [client, sdk("values"), within("runs")] },
-  { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
-  { from: sdk("process"), may: [sdk("process", "values"), interpreterForCode] },
+  {
+    from: /^sdk\/(eslint|workflow\/lost-changes)\.ts$/,
+    may: [/^sdk\/workflow\/lost-changes\.ts$/],
+    mayTypes: [syntax],
+  },
+  { from: sdk("workflow"), may: [sdk("workflow", "values"), interpreterForCode] },
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
   { from: sdk("worker"), may: [sdk("worker", "session"), interpreterForWorker, ...library] },
-  { from: sdk("host"), may: [openSdk, /^ajv$/] },
+  { from: within("src/host/worker"), may: [within("src/host/worker"), openSdk, /^ajv$/] },
   { from: /^sdk\/otel\.ts$/, may: [openSdk, /^@opentelemetry\/api$/] },
   { from: /^sdk\/ai(\/|\.ts$)/, may: [sdk("ai"), ...library, /^ai$/] },
   // The package `ai` is optional.
@@ -116,9 +128,10 @@ export const matrix: readonly Row[] = [
   // It runs in a browser, and is bundled with its libraries.
   { from: within("console"), may: [within("console"), openSdk, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
   {
-    from: within("testkit"),
+    from: /^src\/testing\/[^/]+$/,
     may: [
-      within("testkit", "api", "cluster", "objects", "select"),
+      /^src\/testing\/[^/]+$/,
+      within("api", "cluster", "select"),
       openSdk,
       builtin,
       /^(pino|prom-client|acorn|eslint-scope)$/,
@@ -137,13 +150,9 @@ export const matrix: readonly Row[] = [
     ],
     isClosed: true,
   },
-  { from: within("src/host/testing"), may: [within("src", "api", "testkit"), openSdk, outside] },
-  {
-    from: /^src\/cli\/commands\/run-check\.ts$/,
-    may: [within("src"), /^testkit\/code-check\.ts$/, openSdk, outside],
-  },
-  { from: within("src"), may: [within("src", "api", "cluster", "objects", "select", "raft"), openSdk, outside] },
-  { from: within("tools"), may: [/^(?!(scripts|test)\/)/] },
+  { from: within("src/testing/server"), may: [within("src", "api"), openSdk, outside] },
+  { from: within("src"), may: [within("src", "api", "cluster", "select", "raft"), openSdk, outside] },
+  { from: within("tools"), may: [/^(?!(scripts|test)\/)/, /^scripts\/flags\.ts$/] },
   { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },
 ];
@@ -157,7 +166,7 @@ export function violations(source: Pick<Source, "path" | "imports">): string[] {
 }
 
 function allowed(row: Row, { target, typeOnly }: Import): boolean {
-  if (!row.isClosed && target.startsWith("protocol/")) return true;
+  if (!row.isClosed && shared.test(target)) return true;
   const rules = typeOnly ? [...row.may, ...(row.mayTypes ?? [])] : row.may;
   return rules.some((rule) => rule.test(target));
 }

@@ -2,7 +2,7 @@
  * The rules. Each gives a sentence for each violation in the outcome of a case.
  */
 import { isToolUIPart, type UIMessage } from "ai";
-import { isEnd } from "../../protocol/summary.js";
+import { isEnd } from "../../runs/views/summary.js";
 import { answerId } from "../../sdk/ai/posts.js";
 import type { Event, History } from "./history.js";
 import { callName, linesOfPage, linesOfPart, linesOfPrompt, textOf } from "./lines.js";

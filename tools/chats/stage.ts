@@ -2,7 +2,7 @@
  * What the people of a story share: the cluster, the web server, the model and the history.
  */
 import { chatHandler } from "../../sdk/ai.js";
-import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
+import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
 import type { Case } from "./case.js";
 import { Gates } from "./gates.js";
 import { History } from "./history.js";

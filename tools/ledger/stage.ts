@@ -3,7 +3,7 @@
  */
 import type { Client, RunSummaryOut } from "../../sdk/client.js";
 import type { Workflow } from "../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
+import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
 import { codecOf, workflowsOf, type Sdk } from "./application.js";
 import { Bank } from "./bank.js";
 import { isWorkflowName, type Case } from "./case.js";

@@ -4,7 +4,7 @@
  */
 import type { Client, Clock } from "../../sdk/client.js";
 import type { StepContext } from "../../sdk/sdk.js";
-import type { TestCluster } from "../../testkit/testing.js";
+import type { TestCluster } from "../../src/testing/testing.js";
 import { Random, streamSeed } from "../random.js";
 import { codecOf, type Definitions, type Sdk } from "./application.js";
 import type { Bank } from "./bank.js";

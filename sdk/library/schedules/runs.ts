@@ -2,15 +2,15 @@
  * Process code about the runs of a schedule: looks how they stand, and holds one back until the others have ended.
  */
 import { resultChannel } from "../../../protocol/frozen/names.js";
-import { queuedName } from "../../../protocol/internal.js";
-import { isTimeOfKey } from "../../../protocol/schedule-keys.js";
+import { queuedName } from "../../../runs/format/internal.js";
+import { isTimeOfKey } from "../../../runs/format/schedule-keys.js";
 import { otherwise, recv, type Json } from "../../client.js";
 import { unless } from "../../values/errors.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
-import type { ProcessContext } from "../../process/context.js";
-import { process } from "../../process/definition.js";
-import type { OwnContext } from "../../process/instance.js";
+import type { ProcessContext } from "../../workflow/context.js";
+import { process } from "../../workflow/definition.js";
+import type { OwnContext } from "../../workflow/instance.js";
 import { isAlive, type Run, type Seen } from "./overlap.js";
 
 /** The process to start, as JSON. */

@@ -5,12 +5,12 @@
 import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/json.js";
-import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
-import { queuedName } from "../../../protocol/internal.js";
+import type { StoredInput, ProcessHeaders } from "../../../runs/format/run.js";
+import { queuedName } from "../../../runs/format/internal.js";
 import { scheduleName } from "../../../protocol/names.js";
 import type { RunOptions } from "../../values/start.js";
-import { unlessClosed } from "../../process/effects.js";
-import type { OwnContext } from "../../process/instance.js";
+import { unlessClosed } from "../../workflow/effects.js";
+import type { OwnContext } from "../../workflow/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
 import { forgottenRuns, holder, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";

@@ -1,12 +1,12 @@
 /**
  * The check before a deployment: replays the runs of a cluster with new code. This file chooses the runs.
  */
-import type { StateOut } from "../../../protocol/answers.js";
+import type { StateOut } from "../../../protocol/responses.js";
 import { markLabel } from "../../../protocol/labels.js";
 import type { Client } from "../../client.js";
 import { codecKind } from "../../client/checks.js";
 import { queuesOf, type Implementation } from "../../library/activity.js";
-import type { AnyProcess } from "../../process/definition.js";
+import type { AnyProcess } from "../../workflow/definition.js";
 import { codecList } from "../../values/codec.js";
 import { SlctError, unless } from "../../values/errors.js";
 import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";

@@ -1,12 +1,12 @@
 /**
  * The requests of a check. All of them only read.
  */
-import type { Json, StateOut } from "../../../protocol/answers.js";
+import type { Json, StateOut } from "../../../protocol/responses.js";
 import type { DefinitionOut } from "../../../protocol/definitions.js";
-import { isProcessData } from "../../../protocol/format.js";
+import { isProcessData } from "../../../runs/format/format.js";
 import { prefixOf } from "../../../protocol/names.js";
-import { labelOf } from "../../../protocol/operation.js";
-import { isEnvelope, runOf, type ProcessData, type RunningData } from "../../../protocol/run.js";
+import { labelOf } from "../../../runs/format/operation.js";
+import { isEnvelope, runOf, type ProcessData, type RunningData } from "../../../runs/format/run.js";
 import { upTo } from "../../../protocol/serves.js";
 import type { Client } from "../../client.js";
 import type { CallOptions } from "../../client/request.js";

@@ -1,13 +1,13 @@
 /**
  * Gives one stored run to the new code as a worker would, and says what goes wrong. No step runs, and no request is sent.
  */
-import type { StateOut } from "../../../protocol/answers.js";
-import { errorOf, isOperation, readAs } from "../../../protocol/format.js";
-import { stepNameIn } from "../../../protocol/operation.js";
-import { rewoundData } from "../../../protocol/rewind/data.js";
-import { rewind } from "../../../protocol/rewind/rewind.js";
-import { readRetrySelect, type DoneData, type RunningData } from "../../../protocol/run.js";
-import { see } from "../../../protocol/summary.js";
+import type { StateOut } from "../../../protocol/responses.js";
+import { errorOf, isOperation, readAs } from "../../../runs/format/format.js";
+import { stepNameIn } from "../../../runs/format/operation.js";
+import { rewoundData } from "../../../runs/rules/rewind/data.js";
+import { rewind } from "../../../runs/rules/rewind/rewind.js";
+import { readRetrySelect, type DoneData, type RunningData } from "../../../runs/format/run.js";
+import { see } from "../../../runs/views/summary.js";
 import {
   brokenBy,
   firstStepOf,
@@ -16,9 +16,9 @@ import {
   withoutSpill,
   type Run,
 } from "../../interpreter/for-worker.js";
-import { ProcessLog } from "../../process/log.js";
-import { Runner } from "../../process/runner.js";
-import type { Settings } from "../../process/settings.js";
+import { ProcessLog } from "../../workflow/log.js";
+import { Runner } from "../../workflow/runner.js";
+import type { Settings } from "../../workflow/settings.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";

@@ -1,14 +1,14 @@
 /**
  * Judges the runs of a check one by one, and keeps only their counts.
  */
-import type { StateOut } from "../../../protocol/answers.js";
-import { queuedName } from "../../../protocol/internal.js";
+import type { StateOut } from "../../../protocol/responses.js";
+import { queuedName } from "../../../runs/format/internal.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
 import { scheduleName, typeOf } from "../../../protocol/names.js";
-import type { DoneData, RunningData } from "../../../protocol/run.js";
+import type { DoneData, RunningData } from "../../../runs/format/run.js";
 import { isOlder } from "../../../protocol/serves.js";
 import type { WholeState } from "../../client/states.js";
-import type { AnyProcess } from "../../process/definition.js";
+import type { AnyProcess } from "../../workflow/definition.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
 import { lineIn } from "../../values/frames.js";

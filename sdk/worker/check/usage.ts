@@ -6,8 +6,8 @@
 import { newestOf, type DefinitionOut } from "../../../protocol/definitions.js";
 import { isOlder } from "../../../protocol/serves.js";
 import { hasChangesOf } from "../../interpreter/for-worker.js";
-import type { AnyProcess } from "../../process/definition.js";
-import { unwrapped } from "../../process/wrapping.js";
+import type { AnyProcess } from "../../workflow/definition.js";
+import { unwrapped } from "../../workflow/wrapping.js";
 import { counted, Tally, type CheckFinding } from "./report.js";
 
 /** What one run needs of the code. */

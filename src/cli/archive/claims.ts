@@ -7,7 +7,7 @@
  * the same content, so even a write that arrives hours late changes nothing.
  */
 import { randomBytes } from "node:crypto";
-import { StoreError, type ObjectStore } from "../../../objects/store.js";
+import { StoreError, type ObjectStore } from "../../../cluster/object-store/store.js";
 import { exits, Stopped } from "../errors.js";
 import { filesAfter } from "./files.js";
 

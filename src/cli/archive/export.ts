@@ -2,7 +2,7 @@
  * Appends the finished runs to an archive, file by file. It may be killed at any point: the next export continues behind
  * the last file, so each end of a run is in exactly one file. That also holds if several exports run at once (claims.ts).
  */
-import type { ObjectStore } from "../../../objects/store.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { agreeOnFile, removeClaims } from "./claims.js";
 import { endsIn, hourOf, nextFile, pack } from "./files.js";
 import { findGap } from "./gaps.js";

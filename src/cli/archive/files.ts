@@ -5,7 +5,7 @@
  */
 import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
-import type { ObjectStore } from "../../../objects/store.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { exits, Stopped } from "../errors.js";
 
 /** Of each line, and of `export.json`. */

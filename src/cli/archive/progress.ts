@@ -4,7 +4,7 @@
  * The place to continue is the end of the last exported run, and not a time of this machine. The time of the log never
  * goes back, so no run can end before that place later on, whatever the clocks say.
  */
-import type { ObjectStore } from "../../../objects/store.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { exits, Stopped, UsageError } from "../errors.js";
 import { option } from "../suggestions.js";
 import { archiveFormat, filesAfter, readEnds, type End } from "./files.js";

@@ -1,8 +1,8 @@
 /**
  * Copies the large values that the lines of a file refer to into the archive, because the cluster deletes them after their runs.
  */
-import type { ObjectStore } from "../../../objects/store.js";
-import { sizeOf, transfer } from "../../../objects/transfer.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.js";
+import { sizeOf, transfer } from "../../../cluster/object-store/transfer.js";
 import { isSlctError, SlctError } from "../../../sdk/client.js";
 import { BrokenDownload, DamagedValue, download } from "../download.js";
 import { Unfinished } from "../errors.js";

@@ -47,7 +47,7 @@ export function addCheck(run: Command): void {
         globalThis.console = new Console(process.stderr);
         try {
           const { check, code } = await loadWorkflows(file);
-          const { codeWarnings } = await import("../../../testkit/code-check.js");
+          const { codeWarnings } = await import("../../testing/code-check.js");
           const own = code.workflows.flatMap((one) => ("name" in one && "version" in one ? one : []));
           for (const warning of new Set(own.flatMap(codeWarnings))) out.warn(noteOf(warning));
           const codec = await loadCodecs((command.optsWithGlobals() as { codec?: string }).codec);

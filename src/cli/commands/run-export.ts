@@ -4,7 +4,7 @@
 import { resolve } from "node:path";
 import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
 import { parseDuration } from "../../../protocol/duration.js";
-import { countText } from "../../../protocol/phrase.js";
+import { countText } from "../../../runs/views/phrase.js";
 import type { Export } from "../archive/export.js";
 import { instant, key, time, whole } from "../arguments.js";
 import { noteOf } from "../errors.js";
@@ -65,7 +65,7 @@ function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): numbe
 async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
   const { client, requester, out, signal, patient } = shell;
   // To load these would slow down the start of every command.
-  const { folderOf, openObjectStore } = await import("../../../objects/open.js");
+  const { folderOf, openObjectStore } = await import("../../../cluster/object-store/open.js");
   const { exportRuns } = await import("../archive/export.js");
   const { hourOf } = await import("../archive/files.js");
   const { knownFolder } = await import("../archive/known-folders.js");

@@ -2,7 +2,7 @@
  * What the commands share that change many runs: the options of a filter, the question before it is applied, and the report.
  */
 import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
-import { countText } from "../../../protocol/phrase.js";
+import { countText } from "../../../runs/views/phrase.js";
 import { statusFilters, type RunStatusFilter } from "../../../protocol/runs.js";
 import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
 import { isSlctError } from "../../../sdk/values/errors.js";

@@ -3,7 +3,7 @@
  */
 import { Option, type Command } from "@commander-js/extra-typings";
 import { runStatuses, type RunSummaryOut } from "../../../protocol/runs.js";
-import { isEnd } from "../../../protocol/summary.js";
+import { isEnd } from "../../../runs/views/summary.js";
 import type { Client } from "../../../sdk/client.js";
 import { instant, key, pairs, whole } from "../arguments.js";
 import { since } from "../describe.js";

@@ -3,10 +3,10 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { SlctError, type ChannelOut, type StateOut } from "../../../sdk/client.js";
-import type { CountsOut } from "../../../protocol/answers.js";
+import type { CountsOut } from "../../../protocol/responses.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { readJournal } from "../../../sdk/client/states.js";
-import { objectionToChange, type Change } from "../../../protocol/internal.js";
+import { objectionToChange, type Change } from "../../../runs/format/internal.js";
 import { statePath } from "../../../protocol/paths.js";
 import { instant, whole } from "../arguments.js";
 import { since, stateText, statusText, waitText } from "../describe.js";

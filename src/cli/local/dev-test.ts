@@ -2,8 +2,8 @@
  * `slct dev --test`: the cluster of `slct/testing` behind a port, for tests in other languages. See docs/api/testing.md.
  */
 import { fstatSync } from "node:fs";
-import { TestServer } from "../../host/testing/server.js";
-import { onSignal } from "../../signals.js";
+import { TestServer } from "../../testing/server/server.js";
+import { onSignal } from "../../node/signals.js";
 import { UsageError } from "../errors.js";
 import { untilStopped } from "./run-nodes.js";
 

@@ -4,7 +4,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { onSignal } from "../../signals.js";
+import { onSignal } from "../../node/signals.js";
 import { UsageError } from "../errors.js";
 import { openCluster, type Wanted } from "./cluster-file.js";
 import { isFree } from "./free-ports.js";

@@ -4,7 +4,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { urlHost } from "../../../api/addresses.js";
+import { urlHost } from "../../../api/wire/addresses.js";
 import type { ClusterFile, ClusterMember } from "./cluster-file.js";
 import { loopback } from "./free-ports.js";
 import { builtFile } from "./project.js";

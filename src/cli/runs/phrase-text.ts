@@ -1,7 +1,7 @@
 /**
  * Writes a phrase of an explanation, with its times as they are at one moment.
  */
-import type { Phrase, Time } from "../../../protocol/phrase.js";
+import type { Phrase, Time } from "../../../runs/views/phrase.js";
 import { ageText, spanText } from "../text.js";
 
 export function phraseText(phrase: Phrase, nowMs: number): string {

@@ -1,14 +1,14 @@
 /**
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
-import { tokensText } from "../../../protocol/timeline-tokens.js";
-import { itemsText } from "../../../protocol/maps.js";
+import { tokensText } from "../../../runs/views/timeline-tokens.js";
+import { itemsText } from "../../../runs/format/maps.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { inboxPrefix, isInboxOf, requestNameIn } from "../../../protocol/names.js";
-import { repairText } from "../../../protocol/repair.js";
+import { repairText } from "../../../runs/format/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
-import { titleOf, traceLines } from "../../../protocol/trace.js";
-import { readableJson } from "../../../protocol/value-text.js";
+import { titleOf, traceLines } from "../../../runs/format/trace.js";
+import { readableJson } from "../../../runs/views/value-text.js";
 import { valueText } from "../json.js";
 import { ageText, cut, spanText, timeText, visible } from "../text.js";
 import { isOpen } from "./tree.js";

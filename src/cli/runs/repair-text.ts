@@ -1,7 +1,7 @@
 /**
  * What a repair does or would do: what runs again, and with which idempotency keys.
  */
-import { effectSentences, owedSentences } from "../../../protocol/repair-text.js";
+import { effectSentences, owedSentences } from "../../../runs/views/repair-text.js";
 import type { AgainOut, RetryOut } from "../../../protocol/runs.js";
 import { aligned, visible } from "../text.js";
 

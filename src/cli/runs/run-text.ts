@@ -1,12 +1,12 @@
 /**
  * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
  */
-import { problemPhrase } from "../../../protocol/explanation.js";
-import { countText } from "../../../protocol/phrase.js";
+import { problemPhrase } from "../../../runs/views/explanation.js";
+import { countText } from "../../../runs/views/phrase.js";
 import type { ErrorOut, RunOut } from "../../../protocol/runs.js";
-import { childOf, timeSpent, withAwaited, type Span } from "../../../protocol/time-spent.js";
-import { tokensOf, tokensText } from "../../../protocol/timeline-tokens.js";
-import { traceLinesIn } from "../../../protocol/trace.js";
+import { childOf, timeSpent, withAwaited, type Span } from "../../../runs/views/time-spent.js";
+import { tokensOf, tokensText } from "../../../runs/views/timeline-tokens.js";
+import { traceLinesIn } from "../../../runs/format/trace.js";
 import { fetchHints, valueText } from "../json.js";
 import type { Suggest } from "../suggestions.js";
 import { ageText, cut, spanText, timeText, visible, wrapped } from "../text.js";

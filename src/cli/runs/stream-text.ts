@@ -1,7 +1,7 @@
 /**
  * Prints the values of a stream. Strings follow each other as text, and any other value has a line of JSON.
  */
-import type { Json } from "../../../protocol/answers.js";
+import type { Json } from "../../../protocol/responses.js";
 import { supersedes, type Published } from "../../../sdk/client.js";
 import { noteOf } from "../errors.js";
 import type { Output } from "../output.js";

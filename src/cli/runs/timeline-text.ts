@@ -2,7 +2,7 @@
  * Lays out a timeline as a table of a given width, with the children of a run below their records.
  */
 import stringWidth from "string-width";
-import { childOf, queuedMs } from "../../../protocol/time-spent.js";
+import { childOf, queuedMs } from "../../../runs/views/time-spent.js";
 import { aligned, cut, visible, wrapped } from "../text.js";
 import { recordText, type RecordText } from "./record-text.js";
 import { endOf, type Timeline, type Tree } from "./tree.js";

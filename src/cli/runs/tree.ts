@@ -2,7 +2,7 @@
  * Reads the end of a run's timeline, and the timelines of its children, as far as fixed limits allow.
  */
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/runs.js";
-import { childOf } from "../../../protocol/time-spent.js";
+import { childOf } from "../../../runs/views/time-spent.js";
 import { isSlctError, type Client } from "../../../sdk/client.js";
 import { pages, type Page } from "../../../sdk/client/request.js";
 import { pageMax } from "../../../protocol/paths.js";

@@ -3,7 +3,7 @@
  *
  * test/e2e/cli/advice.test.ts and verbs.test.ts execute these commands.
  */
-import type { Action, RepairAdvice } from "../../../protocol/advice.js";
+import type { Action, RepairAdvice } from "../../../runs/views/advice.js";
 import { splitId } from "../../../protocol/frozen/names.js";
 import type { LimitWaitOut } from "../../../protocol/runs.js";
 import { option, type Suggest } from "../suggestions.js";

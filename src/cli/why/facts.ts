@@ -7,8 +7,8 @@ import { approvalInbox, askedCall } from "../../../sdk/ai/names.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import type { RunOut } from "../../../protocol/runs.js";
-import type { Surroundings } from "../../../protocol/situation.js";
-import { inboxNamesIn } from "../../../protocol/waiting.js";
+import type { Surroundings } from "../../../runs/views/situation.js";
+import { inboxNamesIn } from "../../../runs/views/waiting.js";
 import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
 import { findBlockers } from "../../../sdk/client/blockers.js";
 

@@ -1,14 +1,14 @@
 /**
  * The text of `slct run why`: the explanation, with a list of the waits and of the wait-for graph.
  */
-import { repairsOf } from "../../../protocol/advice.js";
-import { explain } from "../../../protocol/explanation.js";
+import { repairsOf } from "../../../runs/views/advice.js";
+import { explain } from "../../../runs/views/explanation.js";
 import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, requestNameIn } from "../../../protocol/names.js";
-import { countText } from "../../../protocol/phrase.js";
+import { countText } from "../../../runs/views/phrase.js";
 import { isOfLimit } from "../../../protocol/frozen/limits.js";
-import { awaitedText, gateAt, isUnserved } from "../../../protocol/waiting.js";
+import { awaitedText, gateAt, isUnserved } from "../../../runs/views/waiting.js";
 import { since } from "../describe.js";
 import { phraseText } from "../runs/phrase-text.js";
 import { suggester } from "../suggestions.js";

@@ -15,7 +15,7 @@ import type {
   SpawnedOut,
   StateOut,
   StatesOut,
-} from "../../../protocol/answers.js";
+} from "../../../protocol/responses.js";
 
 /** The service under test. */
 export interface Target {

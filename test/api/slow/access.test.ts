@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens, writeRights } from "../../../api/access/tokens.js";
-import { bodySchemas, runBodies } from "../../../api/bodies.js";
+import { bodySchemas, runBodies } from "../../../api/schemas/bodies.js";
 import { routes } from "../../../api/routes.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
 import { newestVersion } from "../../../protocol/frozen/features.js";

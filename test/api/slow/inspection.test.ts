@@ -5,8 +5,8 @@ import { Ajv } from "ajv";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import type { AnswerName, Answers } from "../../../api/contract.js";
-import { answerSchemas } from "../../../api/openapi/answer-schemas.js";
+import type { AnswerName, Answers } from "../../../api/schemas/contract.js";
+import { answerSchemas } from "../../../api/openapi/response-schemas.js";
 import { Client, ready, recv, select, send, statePath } from "../behaviour/client.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
 

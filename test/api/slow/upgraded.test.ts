@@ -5,7 +5,7 @@ import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import { Drain } from "../../../api/drain.js";
+import { Drain } from "../../../api/http/drain.js";
 import { defaultLimits } from "../../../api/rules.js";
 import type { ApiOptions } from "../../../api/server.js";
 import { Transport, type Call } from "../../../sdk/client/transport.js";

@@ -3,7 +3,7 @@
  * cluster in memory, so the figures do not depend on the machine. Lower a bound when a change has lowered its count.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 import { workflows } from "../../../tools/bench/workflows/definitions.js";
 import { programsOf } from "../../../tools/bench/workflows/slct-engine.js";
 import { workflowLoads } from "../../../tools/bench/workflows/workloads.js";

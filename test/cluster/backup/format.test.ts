@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { StateMark } from "../../../cluster/links.js";
 import { parsePeerKeys } from "../../../cluster/peers/keys.js";
-import { openObjectStore } from "../../../objects/open.js";
+import { openObjectStore } from "../../../cluster/object-store/open.js";
 import { Site } from "./site.js";
 
 const { key, plain, encrypted, objects } = JSON.parse(

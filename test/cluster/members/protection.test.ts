@@ -1,7 +1,7 @@
 /** What becomes of the options that protect data when a node lacks them. */
 import { expect, test } from "vitest";
 import { absentStores, withProtection, withStoredKeep } from "../../../cluster/members/protection.js";
-import { parseConfig } from "../../../src/config.js";
+import { parseConfig } from "../../../src/node/config.js";
 
 const dayMs = 86_400_000;
 const required = "--id n1 --cluster-id c --data-dir /data --callback-slots 0";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { admits, isHousekeeping } from "../../../cluster/requests/admission.js";
+import { admits, isHousekeeping } from "../../../cluster/requests/alarm-gate.js";
 import type { Command } from "../../../select/command.js";
 import { settings } from "../engine.js";
 import { type Restriction } from "../../../cluster/links.js";

@@ -6,7 +6,7 @@ import { countTypes, typeRowsMax } from "../../../cluster/requests/search.js";
 import { systemTime } from "../../../cluster/environment.js";
 import type { QueuesOut, WorkersOut } from "../../../protocol/runs.js";
 import type { Command, CommandOf } from "../../../select/command.js";
-import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../select/inspect/workers.js";
+import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../cluster/inspect/workers.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
 import { Engine } from "../engine.js";

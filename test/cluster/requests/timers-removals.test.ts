@@ -5,7 +5,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { SlctError } from "../../../protocol/errors.js";
 import { keys } from "../../../select/keys.js";
-import type { Deadline } from "../../../select/timer.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import { open, sleeper, startMs } from "./timers-fixture.js";
 
 beforeEach(() => {

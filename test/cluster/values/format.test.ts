@@ -11,7 +11,7 @@ import { parsePeerKeys } from "../../../cluster/peers/keys.js";
 import { readAttached } from "../../../cluster/snapshots/attached-values.js";
 import { copiesSource } from "../../../cluster/values/copies.js";
 import { copyValue } from "../../../cluster/values/sources.js";
-import { openMemory } from "../../../objects/memory.js";
+import { openMemory } from "../../../cluster/object-store/memory.js";
 import { parseKey, type Key } from "../../../protocol/large-values.js";
 
 const { backupKey, copied, attached, file, objects } = JSON.parse(

@@ -8,8 +8,8 @@ import { Readable } from "node:stream";
 import { expect } from "vitest";
 import { objectName } from "../../../cluster/values/names.js";
 import { openValueStore } from "../../../cluster/values/value-store.js";
-import { openObjectStore } from "../../../objects/open.js";
-import type { ObjectStore } from "../../../objects/store.js";
+import { openObjectStore } from "../../../cluster/object-store/open.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { parseKey, type Key } from "../../../protocol/large-values.js";
 import { Site, type Start } from "../backup/site.js";
 

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { openObjectStore } from "../../../objects/open.js";
+import { openObjectStore } from "../../../cluster/object-store/open.js";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable } from "../../../sdk/sdk.js";
 import { printed, useStage } from "../cli/stage.js";

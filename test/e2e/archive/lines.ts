@@ -2,7 +2,7 @@
  * Reads an archive of runs as another program would.
  */
 import { gunzipSync } from "node:zlib";
-import type { ObjectStore } from "../../../objects/store.js";
+import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import type { Timeline } from "../../../src/cli/runs/tree.js";
 

@@ -3,7 +3,7 @@
  */
 import { on } from "node:events";
 import { describe, expect, test } from "vitest";
-import { explain } from "../../../protocol/explanation.js";
+import { explain } from "../../../runs/views/explanation.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type ProcessRef } from "../../../sdk/client.js";

@@ -8,8 +8,8 @@ import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import type * as document from "../../../api/openapi/document.js";
 import type { Example } from "../../../examples/run.js";
 import type * as program from "../../../src/cli/program.js";
-import type * as options from "../../../src/options.js";
-import type * as testing from "../../../testkit/testing.js";
+import type * as options from "../../../src/node/options.js";
+import type * as testing from "../../../src/testing/testing.js";
 
 /** Names by what has them: the exports of a module, the flags of a command, the values of a flag. */
 export type Names = Record<string, string[]>;
@@ -45,7 +45,7 @@ export async function openapiOf(root: string): Promise<unknown> {
 export async function namesOf(root: string): Promise<Names> {
   const names: Names = {};
   for (const [name, file] of Object.entries(modulesOf(root))) names[name] = Object.keys((await load(root, file)) ?? {});
-  const node = (await load(root, "dist/src/options.js")) as typeof options;
+  const node = (await load(root, "dist/src/node/options.js", "dist/src/options.js")) as typeof options;
   for (const [name, { unit }] of Object.entries(node.options))
     names[`node --${node.flagOf(name)}`] = [node.variableOf(name), ...(unit.includes(" · ") ? unit.split(" · ") : [])];
   const cli = await load<typeof program>(root, "dist/src/cli/program.js", "dist/cli/program.js");

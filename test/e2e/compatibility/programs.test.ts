@@ -10,7 +10,7 @@ import type { Example } from "../../../examples/run.js";
 import { createClient } from "../../../sdk/client.js";
 import { worker } from "../../../sdk/sdk.js";
 import { projectDir } from "../../../src/cli/local/project.js";
-import * as testing from "../../../testkit/testing.js";
+import * as testing from "../../../src/testing/testing.js";
 import { TestCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 import { listOf } from "../../sdk/cluster-fixture.js";

@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { Example } from "../../../examples/run.js";
 import { projectDir } from "../../../src/cli/local/project.js";
-import type * as testing from "../../../testkit/testing.js";
+import type * as testing from "../../../src/testing/testing.js";
 import { demosOf, load, modulesOf, namesOf, openapiOf, play } from "./build.js";
 
 const [version = "", checkout = ""] = process.argv.slice(2);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { readIdentity } from "../../../cluster/disk/identity.js";
 import { inspectArchive } from "../../../cluster/snapshots/restore.js";
-import type { ClusterOut } from "../../../protocol/answers.js";
+import type { ClusterOut } from "../../../protocol/responses.js";
 import { flipBit } from "../../cluster/backup/site.js";
 import { slct } from "../cli/command.js";
 import { TestCluster, waitFor } from "../harness.js";

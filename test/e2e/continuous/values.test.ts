@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { unfinishedName } from "../../../cluster/disk/identity.js";
 import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.js";
-import type { ClusterOut } from "../../../protocol/answers.js";
+import type { ClusterOut } from "../../../protocol/responses.js";
 import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { spawnSlct, type Started } from "../cli/command.js";

@@ -159,7 +159,7 @@ test("a broken installation gives the cause", async () => {
   const { project, dir } = newProject(app);
   const own = join(project, "node_modules/slct");
   cpSync(join(app, "node_modules/slct"), own, { recursive: true });
-  appendFileSync(join(own, "dist/src/program.js"), `\nimport "not-installed";`);
+  appendFileSync(join(own, "dist/src/node/program.js"), `\nimport "not-installed";`);
   const program = node(project, write(project, ""));
 
   expect(await outcome(program)).toEqual([

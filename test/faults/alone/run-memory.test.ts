@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { StateOut } from "../../../protocol/answers.js";
+import type { StateOut } from "../../../protocol/responses.js";
 import { linesMax } from "../../../protocol/batch.js";
 import { runPath, statePath } from "../../../protocol/paths.js";
 import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/runs.js";

@@ -2,8 +2,8 @@
  * What the host refuses of one run concerns no other run of the session.
  */
 import { expect, test } from "vitest";
-import { workflow } from "../../../sdk/process/workflow.js";
-import type { TestCluster } from "../../../testkit/testing.js";
+import { workflow } from "../../../sdk/workflow/workflow.js";
+import type { TestCluster } from "../../../src/testing/testing.js";
 import { waitFor } from "../../e2e/harness.js";
 import type { Line } from "../raw-worker.js";
 import { hostedCluster, Scripted, type Code } from "../scripted.js";

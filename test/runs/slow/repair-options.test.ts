@@ -1,6 +1,6 @@
 /** The options `force` and `dropSignals` reach the rewind from the client, from a handle and over HTTP. */
 import { beforeEach, expect, test } from "vitest";
-import { effectSentences } from "../../../protocol/repair-text.js";
+import { effectSentences } from "../../../runs/views/repair-text.js";
 import { Failure, typed, workflow } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 

@@ -4,7 +4,7 @@ import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 import { expect, onTestFinished } from "vitest";
 import type { Client } from "../../../sdk/client.js";
 import { process, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 import { streamOf } from "./script.js";
 
 /** Starts `code` as a run that is replayed at every wake-up. The guard must stay silent. */

@@ -3,7 +3,7 @@
  */
 import { afterAll, expect, expectTypeOf, test } from "vitest";
 import { createClient, type Client, type Fetch } from "../../../sdk/client.js";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 
 /** By `METHOD path` as in /openapi.json; the last test rewrites it in its failure if the document has grown. */
 const routes = {

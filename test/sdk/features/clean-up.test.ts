@@ -3,7 +3,7 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { take } from "../../../sdk/client.js";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 
 function stage(clusterVersion = 4) {
   const cluster = createTestCluster({ clusterVersion });

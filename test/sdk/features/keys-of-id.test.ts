@@ -1,7 +1,7 @@
 /** With `idempotencyKeys: "id"`, work that is asked for again in another cluster has the keys that it had. */
 import { expect, test } from "vitest";
 import { activity, implement, object, workflow } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 
 /** The keys of a step and of an activity for each message. */
 async function keysOfMessages(ids: readonly string[], options: { seed: number; namespace?: string }) {

@@ -13,7 +13,7 @@ import {
   type StepInput,
   type WorkerOptions,
 } from "../../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../../testkit/testing.js";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 const work = activity<StepInput, Json>("work", "do", { retry: { attempts: 2, first: "1s" } });
 const undo = activity<StepInput, Json>("work", "undo", { retry: { attempts: 1 } });

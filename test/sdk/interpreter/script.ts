@@ -3,7 +3,7 @@
  *
  * `step a`, `once a` (a step with one attempt), `recv c`, `close c`, `loop c` (receives for ever), `throw`.
  */
-import type { Operation } from "../../../protocol/operation.js";
+import type { Operation } from "../../../runs/format/operation.js";
 import { takeTurn, type Turn } from "../../../sdk/interpreter/agenda.js";
 import { step, type Input } from "../../../sdk/interpreter/interpreter.js";
 import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops.js";

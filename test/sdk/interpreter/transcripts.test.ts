@@ -5,7 +5,7 @@
  * `crash` · `work`: does what is ready until the run waits.
  */
 import { expect, test } from "vitest";
-import type { JournalEntry, ProcessData } from "../../../protocol/run.js";
+import type { JournalEntry, ProcessData } from "../../../runs/format/run.js";
 import type { Commit } from "../../../sdk/interpreter/commit.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { checkTranscript, listTranscripts } from "../../datadriven.js";

@@ -1,11 +1,11 @@
 /**
  * One run with the least of a service and a worker around it. The test decides when anything happens.
  */
-import type { Json, ResultOut } from "../../../protocol/answers.js";
-import { formatFor } from "../../../protocol/format.js";
-import { labelOfBodies } from "../../../protocol/operation.js";
+import type { Json, ResultOut } from "../../../protocol/responses.js";
+import { formatFor } from "../../../runs/format/format.js";
+import { labelOfBodies } from "../../../runs/format/operation.js";
 import type { CaseBody } from "../../../protocol/requests.js";
-import type { ProcessData, RunningData } from "../../../protocol/run.js";
+import type { ProcessData, RunningData } from "../../../runs/format/run.js";
 import { commitOf, type Commit } from "../../../sdk/interpreter/commit.js";
 import { takeReady } from "../../../sdk/interpreter/interpreter.js";
 import { remedyFor, type Refusal } from "../../../sdk/interpreter/refusals.js";

@@ -1,7 +1,7 @@
 /**
  * Draws the setting and the actions of a seed. It looks at the model, so that most actions hit a run for which they matter.
  */
-import { chanceOf } from "../../../testkit/plan.js";
+import { chanceOf } from "../../../src/testing/plan.js";
 import { isOpen } from "./accounts/model.js";
 import type { Model, Run } from "./model.js";
 import type { Source } from "./play.js";

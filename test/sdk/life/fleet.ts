@@ -2,8 +2,8 @@
  * The workers of a story, and the faults that hit their requests and those of the client.
  */
 import type { Clock, Fetch } from "../../../sdk/client.js";
-import { chanceOf } from "../../../testkit/plan.js";
-import type { TestCluster } from "../../../testkit/testing.js";
+import { chanceOf } from "../../../src/testing/plan.js";
+import type { TestCluster } from "../../../src/testing/testing.js";
 import { releases } from "../releases.js";
 import { bankOf, codecOf, processesOf, type Build, type Code } from "./application.js";
 import type { Trouble } from "./story.js";

@@ -2,7 +2,7 @@
  * The cluster of one story, with its clients and workers. The test reaches it only as users do.
  */
 import { isSlctError, type Client, type RunSummaryOut } from "../../../sdk/client.js";
-import { createTestCluster, type TestCluster } from "../../../testkit/testing.js";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 import { codecOf, type Build } from "./application.js";
 import { Fleet } from "./fleet.js";
 import type { Look, Recorded } from "./follow.js";

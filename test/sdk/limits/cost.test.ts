@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { fitsAt, recent, withStart } from "../../../select/limits/starts.js";
 import { process, type Limits } from "../../../sdk/sdk.js";
-import { chanceOf } from "../../../testkit/plan.js";
+import { chanceOf } from "../../../src/testing/plan.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();

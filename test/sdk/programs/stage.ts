@@ -2,8 +2,8 @@
 import type { Client } from "../../../sdk/client.js";
 import { sleep } from "../../../sdk/client/clock.js";
 import type { ProcessContext, WorkerOptions } from "../../../sdk/sdk.js";
-import { chanceOf } from "../../../testkit/plan.js";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { chanceOf } from "../../../src/testing/plan.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 import type { Release } from "../../e2e/released/shop.js";
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;

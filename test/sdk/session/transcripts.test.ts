@@ -8,8 +8,8 @@
  *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · put-back DATA · end DATA · closed · threw CODE [rescue]
  */
 import { test } from "vitest";
-import type { StateOut } from "../../../protocol/answers.js";
-import { Experience } from "../../../sdk/session/experience.js";
+import type { StateOut } from "../../../protocol/responses.js";
+import { Experience } from "../../../sdk/session/worker-history.js";
 import { Session } from "../../../sdk/session/session.js";
 import type { Call, Effect, Event, RunEvent } from "../../../sdk/session/types.js";
 import { SlctError, type SlctErrorCode } from "../../../sdk/values/errors.js";

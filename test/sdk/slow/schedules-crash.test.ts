@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { process } from "../../../sdk/sdk.js";
 import { schedules, scheduler } from "../../../sdk/schedules.js";
-import { explore } from "../../../testkit/testing.js";
+import { explore } from "../../../src/testing/testing.js";
 
 test("a crash at any write starts each run once", async () => {
   const told = process("told", { version: 1 }, (p) => p.send("runs", p.info.id));

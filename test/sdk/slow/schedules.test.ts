@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { process } from "../../../sdk/sdk.js";
 import { scheduledAt, schedules, scheduler, type Schedules, type Timetable } from "../../../sdk/schedules.js";
-import { createTestCluster, type TestCluster } from "../../../testkit/testing.js";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 let begun: string[] = [];
 const report = process("report", { version: 1 }, async (p, takes: string) => {

@@ -4,8 +4,8 @@
  */
 import { expect } from "vitest";
 import type { Clock, Fetch } from "../../../sdk/client.js";
-import { chanceOf } from "../../../testkit/plan.js";
-import { createTestCluster, type SentRequest, type TestCluster } from "../../../testkit/testing.js";
+import { chanceOf } from "../../../src/testing/plan.js";
+import { createTestCluster, type SentRequest, type TestCluster } from "../../../src/testing/testing.js";
 import { releases, type Version } from "../releases.js";
 import type { Parts, Story, World } from "./stories.js";
 

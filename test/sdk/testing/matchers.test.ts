@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { Failure, process } from "../../../sdk/sdk.js";
-import { matchers, type ProcessMatchers } from "../../../testkit/testing.js";
+import { matchers, type ProcessMatchers } from "../../../src/testing/testing.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 expect.extend(matchers);

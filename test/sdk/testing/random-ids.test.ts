@@ -1,7 +1,7 @@
 /** The search for random IDs in the source of a workflow. */
 import { expect, test } from "vitest";
 import { process, type ProcessContext } from "../../../sdk/sdk.js";
-import { codeWarnings } from "../../../testkit/code-check.js";
+import { codeWarnings } from "../../../src/testing/code-check.js";
 
 test.each([
   ["const id = uuid();", "uuid"],

@@ -4,7 +4,7 @@
 import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { process } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../testkit/testing.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 
 const greet = process("greet", { version: 1 }, async (p, name: string) => {
   await p.sleep("3 days");

@@ -3,7 +3,7 @@
  */
 import { afterEach, expect, test } from "vitest";
 import { workflow } from "../../../sdk/sdk.js";
-import { createTestCluster, type TestCluster } from "../../../testkit/testing.js";
+import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 let cluster: TestCluster;
 afterEach(() => cluster.close());

@@ -3,9 +3,9 @@
  */
 import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
 import type { PutBody } from "../../../protocol/requests.js";
-import type { StateOut } from "../../../protocol/answers.js";
+import type { StateOut } from "../../../protocol/responses.js";
 import type { Handler } from "../../../sdk/sdk.js";
-import type { TestCluster } from "../../../testkit/testing.js";
+import type { TestCluster } from "../../../src/testing/testing.js";
 
 export const secret = `whsec_${Buffer.alloc(32, "s").toString("base64")}`;
 export const otherSecret = `whsec_${Buffer.alloc(32, "o").toString("base64")}`;

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { process, type ProcessContext } from "../../../sdk/sdk.js";
-import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../testkit/testing.js";
+import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../src/testing/testing.js";
 
 /** Requests of a worker until everything below has ended; the test says if there are more. */
 const requestsMax = 60;

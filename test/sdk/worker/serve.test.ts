@@ -5,7 +5,7 @@ import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
 import { describe, expect, test } from "vitest";
 import { Failure, nodeHandler, process, serve, type ProcessContext, type ServeOptions } from "../../../sdk/sdk.js";
-import { memoryFetch } from "../../../testkit/memory-fetch.js";
+import { memoryFetch } from "../../../src/testing/memory-fetch.js";
 import { callAll, callOnce, otherSecret, secret, signedCall } from "./calls.js";
 
 const callback = "http://app/slct";

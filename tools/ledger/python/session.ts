@@ -1,8 +1,8 @@
 /**
  * Joins one Python worker to a host of its own. Python runs the turns, and this file the attempts, because the bank is here.
  */
-import type { Connection } from "../../../sdk/host/connect.js";
-import { Host } from "../../../sdk/host/host.js";
+import type { Connection } from "../../../src/host/worker/connect.js";
+import { Host } from "../../../src/host/worker/host.js";
 import type { StepContext } from "../../../sdk/sdk.js";
 import { limitMs } from "../../../sdk/values/duration.js";
 import { numbersOf, type Program, type Statement } from "../case.js";

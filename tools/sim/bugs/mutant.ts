@@ -8,7 +8,7 @@ import { transformSync } from "esbuild";
 import { invariant } from "../../../protocol/frozen/invariant.js";
 import type { Bug } from "./bug.js";
 
-const sources = ["protocol", "raft", "select", "cluster", "objects", "tools/sim", "tools/random.ts"];
+const sources = ["protocol", "runs", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
 
 export interface Mutant {
   /** The compiled worker. */

@@ -4,9 +4,9 @@
 import { configurationKey } from "../../../cluster/members/configuration.js";
 import type { Configuration } from "../../../raft/types.js";
 import { keys } from "../../../select/keys.js";
-import { packerOf } from "../../../select/packed.js";
-import type { PendingRecord } from "../../../select/pending.js";
-import type { Deadline } from "../../../select/timer.js";
+import { packerOf } from "../../../select/states/packed.js";
+import type { PendingRecord } from "../../../select/leases/pending.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.js";
 import type { Pool, Ticket } from "../../../select/limits/types.js";
 import type { View } from "../../../select/view.js";

@@ -2,10 +2,10 @@
  * Compares the records of the naive model with those of the engine.
  */
 import { isDeepStrictEqual } from "node:util";
-import { chanSeen, waitersIn } from "../../../select/chan.js";
-import { dataOf } from "../../../select/data.js";
+import { chanSeen, waitersIn } from "../../../select/channels/chan.js";
+import { dataOf } from "../../../select/states/data.js";
 import { dueOf, keys } from "../../../select/keys.js";
-import type { Deadline } from "../../../select/timer.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Chan, Need, Raw, Select, State } from "../../../select/types.js";
 import type { Records } from "./invariants.js";
 import { entriesIn } from "./journals.js";

@@ -6,7 +6,7 @@
  */
 import { largeBytes } from "../../../cluster/store/record.js";
 import type { Command, Extras, MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../select/command.js";
-import { dataInStateMax } from "../../../select/data.js";
+import { dataInStateMax } from "../../../select/states/data.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import { journalOf } from "./journals.js";

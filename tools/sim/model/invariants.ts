@@ -4,16 +4,16 @@
  */
 import { has } from "../../../protocol/frozen/features.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
-import { isAbandonedHolder } from "../../../select/abandoned.js";
-import { dataInStateMax } from "../../../select/data.js";
-import { historyKeys } from "../../../select/history.js";
+import { isAbandonedHolder } from "../../../select/leases/abandoned.js";
+import { dataInStateMax } from "../../../select/states/data.js";
+import { historyKeys } from "../../../select/states/history.js";
 import { dueOf, isDeadlineKey, keys } from "../../../select/keys.js";
-import type { PendingRecord } from "../../../select/pending.js";
+import type { PendingRecord } from "../../../select/leases/pending.js";
 import type { Pool, Ticket } from "../../../select/limits/types.js";
 import { checkLimits } from "./limits.js";
 import { checkJournals } from "./journals.js";
 import { unpackAll } from "./packed.js";
-import type { Deadline } from "../../../select/timer.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
 import { versionOf } from "../../../select/version.js";
 

@@ -2,9 +2,9 @@
  * Journals of states in the naive model: a plain list for each state.
  */
 import { keys } from "../../../select/keys.js";
-import { removedMax } from "../../../select/chan.js";
+import { removedMax } from "../../../select/channels/chan.js";
 import type { JournalChange } from "../../../select/command.js";
-import type { Deadline } from "../../../select/timer.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Owner, Raw, State } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import type { ModelState } from "./records.js";

@@ -1,9 +1,9 @@
 /**
- * Packed states (select/packed.ts) for the checks. The model knows only separate records, so the checks unpack them.
+ * Packed states (select/states/packed.ts) for the checks. The model knows only separate records, so the checks unpack them.
  */
 import { dueOf, keys } from "../../../select/keys.js";
-import { unpack, withoutParts } from "../../../select/packed.js";
-import type { Deadline } from "../../../select/timer.js";
+import { unpack, withoutParts } from "../../../select/states/packed.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Meta, State } from "../../../select/types.js";
 
 /** Every entry is checked, and the comparison skips a state that is the same object as before. */

@@ -1,7 +1,7 @@
 /**
  * The records of the naive model: what it keeps of states, selects, channels and deadlines.
  */
-import type { Deadline } from "../../../select/timer.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Case, Choice, Closing, Limit, Need, Ref, Take } from "../../../select/types.js";
 
 export type Value = string | undefined;

@@ -4,7 +4,7 @@
  * It follows Go's rules and knows nothing of the engine. Where Go chooses at random, {@link World.choose} returns the
  * engine's choice, after checking that Go allows it.
  */
-import type { Deadline } from "../../../select/timer.js";
+import type { Deadline } from "../../../select/timers/timer.js";
 import type { Case, Settings } from "../../../select/types.js";
 import { demand } from "./model-error.js";
 import type {

@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { systemTime } from "../../../../cluster/environment.js";
 import { scanMax } from "../../../../cluster/requests/scan.js";
-import { MemoryNode } from "../../../../testkit/memory-node.js";
+import { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { pad } from "../../../../select/keys.js";
 
 const firstMs = 1_700_000_000_000;

@@ -4,7 +4,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeNote, encodeNote } from "../../../../cluster/values/note.js";
-import { StoreError } from "../../../../objects/store.js";
+import { StoreError } from "../../../../cluster/object-store/store.js";
 import { flipBit } from "../../backup/site.js";
 import { keepMs, minuteMs, ValuesSite } from "../site.js";
 

@@ -14,7 +14,7 @@ afterAll(() => rmSync(dir, { recursive: true }));
 
 /** Runs `code` with a `store` in the folder `root`, and returns its output. */
 function run([command = "", ...args]: readonly string[], root: string, code: string): string {
-  const program = `import { openObjectStore } from "${new URL("../../../../dist/objects/open.js", import.meta.url).href}";
+  const program = `import { openObjectStore } from "${new URL("../../../../dist/cluster/object-store/open.js", import.meta.url).href}";
     const store = openObjectStore(${JSON.stringify(`file:${root}`)}, {}); ${code}`;
   const ran = spawnSync(command, [...args, process.execPath, "--input-type=module", "-e", program], {
     encoding: "utf8",

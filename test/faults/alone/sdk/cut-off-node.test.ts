@@ -67,7 +67,7 @@ test("the pulse leaves it too: the worker keeps its step while it lives, and los
   const { endpoints, cut, elsewhere } = await around("follower");
   const job = durable<string, string>("job", { version: 1 }, (p) => p.step("work", () => "second worker"));
   const started = await elsewhere.start(job, "wait");
-  const first = spawn(process.execPath, ["dist/test/e2e/sdk/pulse-worker.js", endpoints.join(), job.name]);
+  const first = spawn(process.execPath, ["dist/test/e2e/sdk/heartbeat-worker.js", endpoints.join(), job.name]);
   onTestFinished(() => void first.kill("SIGKILL"));
   await once(first.stdout, "data");
   const second = worker({ processes: [job], client: elsewhere });

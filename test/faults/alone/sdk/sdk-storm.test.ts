@@ -15,7 +15,7 @@ import {
   type ProcessRef,
   type StateOut,
 } from "../../../../sdk/client.js";
-import { Random } from "../../../../protocol/random.js";
+import { Random } from "../../../../runs/format/random.js";
 import { flows } from "../../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../../../e2e/harness.js";
 import { Outside } from "../../../../tools/outside.js";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findBackup } from "../../../../cluster/backup/find.js";
 import type { StateMark } from "../../../../cluster/links.js";
-import { openObjectStore } from "../../../../objects/open.js";
+import { openObjectStore } from "../../../../cluster/object-store/open.js";
 import { defaultVersion } from "../../../../protocol/frozen/features.js";
 import { randomOf } from "../../../raft/node.js";
 import { addressOf } from "../../../cluster/local-member.js";

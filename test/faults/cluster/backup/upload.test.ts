@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { expect, test } from "vitest";
 import type { StateMark } from "../../../../cluster/links.js";
 import { parsePeerKeys } from "../../../../cluster/peers/keys.js";
-import { StoreError } from "../../../../objects/store.js";
+import { StoreError } from "../../../../cluster/object-store/store.js";
 import { flipBit, Site } from "../../../cluster/backup/site.js";
 
 const dayMs = 86_400_000;

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { activityTool, runAgent, stepOf } from "../../../../sdk/ai.js";
 import { activity, implement, process, type Interceptor } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { chunksOf, partsOf } from "../fixture.js";
 import { call, say, scripted } from "../script.js";
 

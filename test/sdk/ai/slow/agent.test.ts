@@ -4,7 +4,7 @@ import { Output, tool, type ModelMessage, type ToolSet, type UIMessageChunk } fr
 import { MockLanguageModelV4 } from "ai/test";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { tokensOf } from "../../../../protocol/timeline-tokens.js";
+import { tokensOf } from "../../../../runs/views/timeline-tokens.js";
 import { activityTool, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
 import type { Json } from "../../../../sdk/client.js";
 import { activity, Failure, implement } from "../../../../sdk/sdk.js";

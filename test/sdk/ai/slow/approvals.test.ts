@@ -6,7 +6,7 @@ import { z } from "zod";
 import { chatHandler, runAgent, type AgentOptions } from "../../../../sdk/ai.js";
 import type { Client } from "../../../../sdk/client.js";
 import { workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { openPage, partsOf, type Chat } from "../../../e2e/chat/open-page.js";
 import { call, finish, say, streamOf, type Part } from "../script.js";
 

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { PatchBody } from "../../../../protocol/requests.js";
 import { runAgent } from "../../../../sdk/ai.js";
 import { process } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { say, scripted } from "../script.js";
 
 const turns = 200;

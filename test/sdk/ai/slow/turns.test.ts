@@ -6,7 +6,7 @@ import { z } from "zod";
 import { activityTool, chatHandler, runAgent, type ChatHandlerOptions } from "../../../../sdk/ai.js";
 import type { Client } from "../../../../sdk/client.js";
 import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { openPage, type Chat } from "../../../e2e/chat/open-page.js";
 import { call, finish, say, streamOf } from "../script.js";
 

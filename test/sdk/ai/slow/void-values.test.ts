@@ -4,7 +4,7 @@ import { MockLanguageModelV4 } from "ai/test";
 import { expect, onTestFinished, test } from "vitest";
 import { chatHandler, runAgent } from "../../../../sdk/ai.js";
 import { workflow } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { openPage, partsOf } from "../../../e2e/chat/open-page.js";
 import { finish, say, streamOf } from "../script.js";
 

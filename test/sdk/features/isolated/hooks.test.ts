@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { tracing } from "../../../../sdk/otel.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, Failure, implement, object, process, type Interceptor } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

@@ -1,7 +1,7 @@
 /** Messages to a process, and waits for its variables. */
 import { expect, test } from "vitest";
 import { channel, encrypted, process, type StandardSchema } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

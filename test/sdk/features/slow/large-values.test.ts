@@ -6,7 +6,7 @@ import { readSummary, startSummary, summarize } from "../../../../examples/large
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, batch, debounce, encrypted, implement, object, typed, workflow } from "../../../../sdk/sdk.js";
 import type { ProcessContext, WorkerOptions } from "../../../../sdk/sdk.js";
-import { createTestCluster, type TestClusterOptions } from "../../../../testkit/testing.js";
+import { createTestCluster, type TestClusterOptions } from "../../../../src/testing/testing.js";
 import { scratch } from "../../../deploy/files.js";
 import { failureOf } from "../../cluster-fixture.js";
 

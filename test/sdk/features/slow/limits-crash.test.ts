@@ -1,7 +1,7 @@
 /** Limits, priorities and scopes while workers die. */
 import { expect, test } from "vitest";
 import { activity, implement, process } from "../../../../sdk/sdk.js";
-import { createTestCluster, explore, type TestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { failureOf, until } from "../../cluster-fixture.js";
 import { jobWith } from "../job.js";
 

@@ -6,7 +6,7 @@ import { env } from "node:process";
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, Failure, implement, process, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
-import { chanceOf } from "../../../../testkit/plan.js";
+import { chanceOf } from "../../../../src/testing/plan.js";
 import { seedsFrom } from "../../../seeds.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { PutBody } from "../../../../sdk/client.js";
 import { activity, Failure, implement, process, serve, worker } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 import { cluster, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });

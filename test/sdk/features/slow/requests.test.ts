@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { encrypted, Failure, typed, workflow } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 import { ask, run } from "../../../api/run-fixture.js";
 import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 

@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { RetryRunOptions } from "../../../../sdk/client.js";
 import { activity, encrypted, Failure, implement, object, process, replay } from "../../../../sdk/sdk.js";
 import type { ProcessContext } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

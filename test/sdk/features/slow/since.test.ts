@@ -1,7 +1,7 @@
 /** `migrate: true` moves open runs to new code, and `p.since` keeps the old way for those that had passed it. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Failure, process, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

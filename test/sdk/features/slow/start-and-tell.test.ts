@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { newestVersion } from "../../../../protocol/frozen/features.js";
 import type { Client, createClient } from "../../../../sdk/client.js";
 import * as sdk from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 type Released = typeof sdk & { readonly createClient: typeof createClient };

@@ -1,7 +1,7 @@
 /** What steps publish, and how readers follow it. */
 import { expect, test } from "vitest";
 import { encrypted, process } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 import { cluster, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

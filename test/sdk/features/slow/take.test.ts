@@ -16,7 +16,7 @@ import {
   type ProcessContext,
   type StepContext,
 } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Client, ProcessRef } from "../../../../sdk/client.js";
 import { accepts, activity, batch, debounce, implement, process, type Windows } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { activity, Failure, flow, flowProcesses, flows, implement, step } from "../../../../sdk/sdk.js";
-import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../../testkit/testing.js";
+import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../../src/testing/testing.js";
 import type { Json, StepInput } from "../../../../sdk/sdk.js";
 
 const book = activity<StepInput, Json>("shop", "book");

@@ -1,13 +1,13 @@
 /** Random code with lost, late and repeated results, refused commits and workers that die: I1–I6 of the README. */
 import { expect, test } from "vitest";
-import type { Json, ResultOut } from "../../../../protocol/answers.js";
-import type { JournalEntry } from "../../../../protocol/run.js";
+import type { Json, ResultOut } from "../../../../protocol/responses.js";
+import type { JournalEntry } from "../../../../runs/format/run.js";
 import { hasChanges } from "../../../../sdk/interpreter/commit.js";
-import { Random } from "../../../../protocol/random.js";
+import { Random } from "../../../../runs/format/random.js";
 import { isOver, type Run } from "../../../../sdk/interpreter/run.js";
 import { Failure } from "../../../../sdk/values/errors.js";
 import { World, type Happening } from "../world.js";
-import { letterOf } from "../../../../protocol/run.js";
+import { letterOf } from "../../../../runs/format/run.js";
 import { seedsFrom } from "../../../seeds.js";
 
 const seeds = 200;

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Limits, ProcessContext, WorkerOptions } from "../../../../sdk/sdk.js";
 import type { Command } from "../../../../select/command.js";
 import { rawOf } from "../../../../select/json.js";
-import type { MemoryNode } from "../../../../testkit/memory-node.js";
+import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { checkInvariants, readRecords } from "../../../../tools/sim/model/invariants.js";
 import { cluster, failureOf, listOf, useTestCluster } from "../../cluster-fixture.js";
 import { releases } from "../../releases.js";

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import * as example from "../../../../examples/flow-control.js";
 import { implement, process, type ProcessContext } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../testkit/testing.js";
+import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
 /** Longer than the takeover after a crash. */

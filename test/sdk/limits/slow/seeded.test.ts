@@ -4,10 +4,10 @@
  */
 import { expect, test } from "vitest";
 import { activity, implement, process, type Limits } from "../../../../sdk/sdk.js";
-import type { MemoryNode } from "../../../../testkit/memory-node.js";
+import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { readRecords } from "../../../../tools/sim/model/invariants.js";
-import { chanceOf } from "../../../../testkit/plan.js";
-import { createTestCluster, type TestWorker } from "../../../../testkit/testing.js";
+import { chanceOf } from "../../../../src/testing/plan.js";
+import { createTestCluster, type TestWorker } from "../../../../src/testing/testing.js";
 
 type Job = { n: number; tenant: string; tokens: number; seconds: number };
 type Values = Record<"tenant" | "all" | "tenantRate" | "tokens" | "calls", number>;

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { ProcessContext } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { releases, type Version } from "../../releases.js";
 import { breaks, type Programs } from "../changes.js";
 import { errors } from "../errors.js";

@@ -3,22 +3,22 @@
  */
 import { expect, test } from "vitest";
 import { seedsFrom } from "../../../seeds.js";
-import { handOutChunks, putAnswerOut } from "../../../../api/wire/answers.js";
-import type { StateOut } from "../../../../protocol/answers.js";
-import { Experience } from "../../../../sdk/session/experience.js";
+import { handOutChunks, putAnswerOut } from "../../../../api/wire/responses.js";
+import type { StateOut } from "../../../../protocol/responses.js";
+import { Experience } from "../../../../sdk/session/worker-history.js";
 import { Session } from "../../../../sdk/session/session.js";
 import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../../sdk/session/types.js";
-import { returnedIn } from "../../../../protocol/run.js";
+import { returnedIn } from "../../../../runs/format/run.js";
 import { SlctError } from "../../../../sdk/values/errors.js";
 import type { Command } from "../../../../select/command.js";
-import { dataOf } from "../../../../select/data.js";
+import { dataOf } from "../../../../select/states/data.js";
 import { dueOf, keys } from "../../../../select/keys.js";
 import { Machine } from "../../../../select/machine.js";
 import type { Answer } from "../../../../select/outcome.js";
 import type { PutAnswer, SelectSpec, State } from "../../../../select/types.js";
 import { newestVersion } from "../../../../protocol/frozen/features.js";
 import { MapView } from "../../../../select/view.js";
-import { Sorted } from "../../../../testkit/sorted.js";
+import { Sorted } from "../../../../src/testing/sorted.js";
 import { Random } from "../../../../tools/random.js";
 import { settings } from "../settings.js";
 

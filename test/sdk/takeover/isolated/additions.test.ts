@@ -1,6 +1,6 @@
 /** Fixtures of what was added to stored formats after 0.3.0, and what workers of 0.3.0 do with it (docs/upgrades.md). */
 import { beforeEach, describe, expect, test } from "vitest";
-import type { WrittenError } from "../../../../protocol/run.js";
+import type { WrittenError } from "../../../../runs/format/run.js";
 import {
   channel,
   Failure,

@@ -1,7 +1,7 @@
 /** A worker takes over a schedule from one of another release, which has died within a message. */
 import { expect, test } from "vitest";
 import * as today from "../../../../sdk/schedules.js";
-import { createTestCluster } from "../../../../testkit/testing.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { listOf } from "../../cluster-fixture.js";
 import { releases, type Version } from "../../releases.js";
 

@@ -1,7 +1,7 @@
 /** What clients and workers store, byte for byte. Runs outlive releases, so a change here is a change of the format. */
 import { test } from "vitest";
 import { isRecord } from "../../../../sdk/values/options.js";
-import type { SentRequest } from "../../../../testkit/testing.js";
+import type { SentRequest } from "../../../../src/testing/testing.js";
 import { checkTranscript } from "../../../datadriven.js";
 import { play } from "../relay.js";
 import { id, stories, type Story } from "../stories.js";

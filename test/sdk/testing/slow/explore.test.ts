@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
-import { explore, type ExploreOptions, type TestCluster } from "../../../../testkit/testing.js";
-import { readPlan, simplerPlans, writePlan } from "../../../../testkit/plan.js";
+import { explore, type ExploreOptions, type TestCluster } from "../../../../src/testing/testing.js";
+import { readPlan, simplerPlans, writePlan } from "../../../../src/testing/plan.js";
 
 /** A shop over something outside that counts, whose every line may be the last of its worker. */
 function shop(book: (key: string) => void) {

@@ -16,7 +16,7 @@ import {
   wait,
   type ProcessContext,
 } from "../../../../sdk/sdk.js";
-import { explore } from "../../../../testkit/testing.js";
+import { explore } from "../../../../src/testing/testing.js";
 
 const runs = 5;
 const hour = { wait: "1h" } as const;

@@ -1,0 +1,122 @@
+/**
+ * How many connections the server has, and what it answers on those beyond the limit: probes as always, all else 503 `overloaded`. A
+ * monitor that is cut off would take a busy node for a dead one, and have it restarted. Likewise, the node would take a worker for dead.
+ */
+import type { IncomingMessage, Server } from "node:http";
+import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { SlctError } from "../../protocol/errors.js";
+import type { Upgraded } from "./upgraded.js";
+
+export interface ConnectionLimits {
+  readonly connectionsMax: number;
+  /** An idle connection is closed after this time. */
+  readonly keepAliveMs: number;
+  /** Connections beyond `connectionsMax`. Each has one request. What comes beyond them is closed at once. */
+  readonly spareConnectionsMax: number;
+}
+
+const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz", "/metrics", "/pulse"]);
+
+/** How often room is made, at most. */
+const sweepMs = 1000;
+
+export class Connections {
+  readonly #server: Server;
+  readonly #limits: ConnectionLimits;
+  #sweptMs = -Infinity;
+  /** Without the spare ones. */
+  #count = 0;
+  /** Of HTTPS: all connections, also those whose handshake is not complete. */
+  #belowTls = 0;
+  readonly #spare = new Set<Socket>();
+  /** Idle before their first request. */
+  readonly #unused = new Set<Socket>();
+  /** Node no longer closes these by itself. */
+  readonly #upgraded = new Set<Upgraded>();
+
+  constructor(server: Server, limits: ConnectionLimits) {
+    this.#server = server;
+    this.#limits = limits;
+    const closeIdle = server.closeIdleConnections.bind(server);
+    // For Node a connection is idle only after a request.
+    server.closeIdleConnections = () => {
+      for (const socket of this.#unused) if (socket.bytesRead === 0) socket.destroy();
+      for (const one of this.#upgraded) if (one.isIdle) one.close();
+      closeIdle();
+    };
+    const closeAll = server.closeAllConnections.bind(server);
+    server.closeAllConnections = () => {
+      for (const one of this.#upgraded) one.close();
+      closeAll();
+    };
+    const isSecure = "setSecureContext" in server;
+    // Of HTTPS the socket below the encryption is not the one that requests have.
+    server.on(isSecure ? "secureConnection" : "connection", (socket: Socket) => this.#open(socket));
+    if (isSecure) server.on("connection", (socket: Socket) => this.#openBelowTls(socket));
+  }
+
+  /**
+   * Whether the connection may go on after this request.
+   * @throws SlctError `overloaded`
+   */
+  admit({ socket, url }: IncomingMessage): boolean {
+    if (!this.#spare.has(socket)) return true;
+    if (this.#count < this.#limits.connectionsMax) {
+      this.#spare.delete(socket);
+      this.#count++;
+      return true;
+    }
+    if (probes.has(url?.split("?", 1)[0] ?? "")) return false;
+    throw new SlctError(
+      "overloaded",
+      `This node has ${this.#limits.connectionsMax} open connections, and takes no more.`,
+    );
+  }
+
+  /**
+   * Node has waited long enough for a request. If nothing came at all, the client has opened the connection ahead: then it is
+   * idle, and stays as long as others. Returns false if it is not.
+   */
+  keepUnused(socket: Socket): boolean {
+    if (socket.bytesRead > 0 || this.#spare.has(socket)) return false;
+    this.#unused.add(socket);
+    const timer = setTimeout(() => socket.bytesRead === 0 && socket.destroy(), this.#limits.keepAliveMs);
+    socket.once("close", () => {
+      clearTimeout(timer);
+      this.#unused.delete(socket);
+    });
+    return true;
+  }
+
+  addUpgraded(socket: Duplex, upgraded: Upgraded): void {
+    this.#upgraded.add(upgraded);
+    socket.once("close", () => this.#upgraded.delete(upgraded));
+  }
+
+  /** Clients keep connections for requests that may never come. When there are many, others need the room. */
+  #closeIdle(): void {
+    if (performance.now() - this.#sweptMs < sweepMs) return;
+    this.#sweptMs = performance.now();
+    this.#server.closeIdleConnections();
+  }
+
+  #openBelowTls(socket: Socket): void {
+    const { connectionsMax, spareConnectionsMax } = this.#limits;
+    if (this.#belowTls >= connectionsMax) this.#closeIdle();
+    if (this.#belowTls >= connectionsMax + spareConnectionsMax) return void socket.destroy();
+    this.#belowTls++;
+    socket.once("close", () => this.#belowTls--);
+  }
+
+  #open(socket: Socket): void {
+    const { connectionsMax, spareConnectionsMax } = this.#limits;
+    if (this.#count >= connectionsMax) this.#closeIdle();
+    if (this.#count < connectionsMax) this.#count++;
+    else if (this.#spare.size < spareConnectionsMax) this.#spare.add(socket);
+    else return void socket.destroy();
+    socket.once("close", () => {
+      if (!this.#spare.delete(socket)) this.#count--;
+    });
+  }
+}

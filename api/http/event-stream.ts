@@ -1,0 +1,44 @@
+/**
+ * Writes an answer as server-sent events, in the WHATWG event-stream format.
+ */
+import { once } from "node:events";
+import { standingHeaders, type Exchange } from "../exchange.js";
+import { toProblem } from "../problem.js";
+
+export function wantsEvents({ req }: Exchange): boolean {
+  return req.method !== "HEAD" && (req.headers.accept?.includes("text/event-stream") ?? false);
+}
+
+/** Of any answer that is sent piece by piece. */
+export function streamHeaders({ api }: Exchange, type: string) {
+  return Object.assign(unbufferedHeaders(type), standingHeaders(api.node));
+}
+
+export function unbufferedHeaders(type: string) {
+  return {
+    "Content-Type": type,
+    "Cache-Control": "no-store",
+    "X-Content-Type-Options": "nosniff",
+    // Otherwise nginx holds the pieces back.
+    "X-Accel-Buffering": "no",
+  };
+}
+
+/** After this, an error can no longer be a problem document. */
+export function beginEvents(exchange: Exchange): void {
+  exchange.res.writeHead(200, streamHeaders(exchange, "text/event-stream"));
+  exchange.res.flushHeaders();
+}
+
+/** Waits for a slow client (backpressure). @throws SlctError `overloaded` */
+export async function writeEvents({ api, res }: Exchange, text: Buffer | string, signal: AbortSignal): Promise<void> {
+  if (typeof text !== "string") api.memory.unsent.check(text);
+  if (res.write(text)) return;
+  if (typeof text !== "string") api.memory.unsent.add(res, text, "drain");
+  await once(res, "drain", { signal });
+}
+
+/** Without the blank line that ends the event. */
+export function errorText(error: unknown): string {
+  return `event: error\ndata: ${JSON.stringify(toProblem(error))}\n`;
+}

@@ -1,0 +1,140 @@
+/**
+ * Refuses a write with a plain value for a run whose definition has `RequireCodec`.
+ *
+ * It looks at commands, so it applies to the routes for runs, and to clients and workers of all releases. It reads only the records of
+ * this node, and parses a value only if its definition requires a codec.
+ */
+import type { Node } from "../../cluster/node.js";
+import { definitionId, definitionsIn, newestOf, codecRequiredText } from "../../protocol/definitions.js";
+import type { DefinitionOut } from "../../protocol/definitions.js";
+import { SlctError } from "../../protocol/errors.js";
+import { isProcessData } from "../../runs/format/format.js";
+import { isHistoryLink } from "../../runs/format/history.js";
+import { namespaceOf, resultChannel, splitId } from "../../protocol/frozen/names.js";
+import { isHidden } from "../../protocol/large-values.js";
+import { carriesMessages, ownerOf, scheduleName, typeOf } from "../../protocol/names.js";
+import { isEnvelope, taskOf, type StoredData } from "../../runs/format/run.js";
+import { selectsOf, type Command } from "../../select/command.js";
+import type { CaseSpec, Raw } from "../../select/types.js";
+import { local, type Exchange } from "../exchange.js";
+
+/** JSON that a write gives to a run. */
+interface Delivery {
+  readonly id: string;
+  readonly json: Raw | undefined;
+  /** A client closes a promise with a `settlement`. A `plan` of a schedule has the input of its runs. */
+  readonly kind: "start" | "message" | "settlement" | "plan";
+}
+
+const decoder = new TextDecoder();
+
+/** @throws SlctError `bad_request` with the reason `codec_required` */
+export async function refusePlainValues({ api }: Exchange, command: Command): Promise<void> {
+  // The rule also holds for a token that may not read the definition.
+  const node = api.unguardedNode ?? api.node;
+  const byType = new Map<string, readonly DefinitionOut[]>();
+  for (const delivery of deliveriesOf(command)) {
+    const type = typeOf(delivery.id);
+    const definitions = byType.get(type) ?? (await definitionsOf(node, type));
+    byType.set(type, definitions);
+    if (!definitions.some(({ RequireCodec }) => RequireCodec)) continue;
+    const refusing = await refusingOne(node, definitions, delivery);
+    if (refusing) throw new SlctError("bad_request", codecRequiredText(refusing), { reason: "codec_required" });
+  }
+}
+
+async function definitionsOf(node: Node, type: string): Promise<readonly DefinitionOut[]> {
+  return definitionsIn(parsed((await node.state(definitionId(type), local)).record?.data));
+}
+
+function deliveriesOf(command: Command): Delivery[] {
+  if (command.kind === "select") return sendsIn(command.cases);
+  if (command.kind === "close") return closeOf(command).map((one) => ({ ...one, kind: "settlement" }));
+  if (command.kind !== "put" && command.kind !== "patch") return [];
+  const { spawn = [], close = [] } = command;
+  const created = command.kind === "put" && command.lock === undefined ? [command, ...spawn] : spawn;
+  const runs = created.filter(({ id, own }) => own?.includes(resultChannel(id)));
+  const selects = [...selectsOf(command), ...spawn.flatMap((one) => one.selects)];
+  return [
+    ...runs.map(({ id, data }) => ({ id, json: data, kind: "start" as const })),
+    ...(command.kind === "put" && command.send ? messageTo(command.send.chan, command.send.data) : []),
+    ...selects.flatMap(({ cases }) => sendsIn(cases)),
+    ...close.flatMap(closeOf),
+  ];
+}
+
+function sendsIn(cases: readonly CaseSpec[]): Delivery[] {
+  return cases.flatMap((one) => (one.op === "send" ? messageTo(one.chan, one.data) : []));
+}
+
+function closeOf({ chan, value }: { readonly chan: string; readonly value?: Raw | undefined }): Delivery[] {
+  return value === undefined ? [] : messageTo(chan, value);
+}
+
+function messageTo(chan: string | null | undefined, json: Raw | undefined): Delivery[] {
+  const id = carriesMessages(chan) ? ownerOf(String(chan)) : undefined;
+  if (id === undefined) return [];
+  return splitId(id).id.startsWith(`${scheduleName}/`) ? planIn(id, json) : [{ id, json, kind: "message" }];
+}
+
+/** The scheduler encodes the input when it starts a run, which is too late. */
+function planIn(schedule: string, json: Raw | undefined): Delivery[] {
+  const name = planOf(parsed(json))?.process?.name;
+  return typeof name === "string" ? [{ id: `${namespaceOf(schedule)}${name}/`, json, kind: "plan" }] : [];
+}
+
+function planOf(
+  message: unknown,
+): { readonly process?: { readonly name?: unknown }; readonly input?: unknown } | undefined {
+  return (message as { readonly input?: object } | null | undefined)?.input;
+}
+
+/** The highest version of a workflow counts. Undefined if that accepts the delivery. */
+async function refusingOne(
+  node: Node,
+  definitions: readonly DefinitionOut[],
+  { id, json, kind }: Delivery,
+): Promise<DefinitionOut | undefined> {
+  const given = parsed(json);
+  if (isEnvelope(given) || !isPlain(valueIn(given, kind))) return undefined;
+  if (kind === "plan" || definitions.every(({ Activity }) => Activity === undefined))
+    return requiring(newestOf(definitions, undefined));
+  const data = kind === "start" ? given : parsed((await node.state(id, local)).record?.data);
+  // A codec hides which activity of its queue a task has.
+  if (isEnvelope(data)) return definitions.every(requiring) ? definitions[0] : undefined;
+  const run = runIn(data);
+  return requiring(newestOf(definitions, run && taskOf(run)?.activity));
+}
+
+function requiring(definition: DefinitionOut | undefined): DefinitionOut | undefined {
+  return definition?.RequireCodec ? definition : undefined;
+}
+
+function runIn(data: unknown): StoredData | undefined {
+  return isProcessData(data) && !("result" in data) ? data : undefined;
+}
+
+/** Undefined if it has nothing of the user. Workers and nodes reject promises too, for example when an object ends. */
+function valueIn(given: unknown, kind: Delivery["kind"]): unknown {
+  if (kind === "plan") return planOf(given)?.input ?? undefined;
+  if (kind === "start") {
+    const run = runIn(given);
+    return run && (taskOf(run) ?? run).input;
+  }
+  if (typeof given !== "object" || given === null) return given;
+  if ("value" in given) return given.value;
+  if ("handler" in given) return (given as { readonly input?: unknown }).input;
+  if (!("error" in given)) return given;
+  // An encoded error is in its own details.
+  return kind === "settlement" ? ((given.error as { readonly details?: unknown } | null)?.details ?? given) : undefined;
+}
+
+/** A host starts the run of a batch with a list of encoded values. */
+function isPlain(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0 || !value.every(isHidden);
+  return value !== undefined && !isHidden(value) && !isHistoryLink(value);
+}
+
+function parsed(json: Raw | undefined): unknown {
+  return json && JSON.parse(decoder.decode(json));
+}

@@ -1,0 +1,113 @@
+/**
+ * The type of each response, by its name in the components of /openapi.json. Request bodies: bodies.ts.
+ *
+ * tools/reference/response-schemas.ts generates api/openapi/response-schemas.ts from these types and their comments.
+ */
+import type * as answers from "../../protocol/responses.js";
+import type { DefinitionsOut } from "../../protocol/definitions.js";
+import type * as inspection from "../../protocol/inspection.js";
+import type * as values from "../../protocol/large-values.js";
+import type * as runs from "../../protocol/runs.js";
+import type { StreamOut } from "../../runs/format/streams.js";
+
+export type AnswerName = keyof Answers;
+
+type State = Omit<answers.StateOut, "Lock" | "LockUntil" | "Attempt">;
+
+/** A state that was handed out, with its lock. */
+export interface HandOut extends answers.LeaseOut, State {
+  /** The number of this hand-out since the last put-back. */
+  readonly Attempt: number;
+}
+
+export interface Answers {
+  readonly CaseOut: answers.CaseOut;
+  readonly Result: answers.ResultOut;
+  readonly SelectOut: answers.SelectOut;
+  /** A state, without its lock. */
+  readonly State: State;
+  readonly HandOut: HandOut;
+  readonly HandOuts: readonly HandOut[];
+  readonly States: answers.StatesOut;
+  readonly JournalOut: answers.JournalOut;
+  readonly BufferOut: answers.BufferOut;
+  readonly PutAnswer: answers.PutAnswerOut;
+  /** With `wait`, the state as by poll if it became pending in that time. */
+  readonly PutOrHandOut: HandOut | answers.PutAnswerOut;
+  readonly Spawned: answers.SpawnedOut;
+  readonly StateAnswer: answers.StateAnswerOut;
+  readonly Resumed: answers.ResumedOut;
+  readonly StateDeleted: { readonly ID: string; readonly Deleted: boolean };
+  readonly Lease: answers.LeaseOut;
+  readonly Leases: answers.LeasesOut;
+  readonly LeaseOrHandOut: HandOut | answers.LeaseOut;
+
+  readonly Channel: answers.ChannelOut;
+  readonly Channels: answers.ChannelsOut;
+  readonly ChannelsDeleted: answers.ChannelsDeletedOut;
+  readonly ChannelDeleted: { readonly Chan: string; readonly Deleted: boolean };
+  readonly BatchAnswer: {
+    readonly Answers: readonly { readonly Status: number; readonly Index: number; readonly Body: unknown }[];
+  };
+  readonly Event: answers.EventOut;
+  readonly Events: answers.EventsOut;
+
+  readonly Node: answers.NodeOut;
+  readonly Alarm: answers.AlarmOut;
+  readonly Cluster: answers.ClusterOut;
+  readonly Member: { readonly ID: string; readonly Peer: string; readonly API: string };
+  readonly MemberRemoved: { readonly ID: string; readonly Removed: boolean };
+  readonly Leader: { readonly Leader: string };
+  readonly Alive: { readonly Alive: boolean };
+  readonly Ready: { readonly Ready: boolean };
+
+  readonly MetricsText: string;
+  /** A line of JSON for each request: Request, Status, Index, Warning, Body. */
+  readonly BatchLines: string;
+  /** A line of JSON for each message of the host, and an empty line every second. */
+  readonly SessionLines: string;
+  /** Server-sent events. `data` is an Event, `id` its index. */
+  readonly EventStream: string;
+  /** Server-sent events. `data` is one of the Values of a Stream. */
+  readonly StreamEvents: string;
+  /** @contentMediaType application/octet-stream */
+  readonly Archive: string;
+  readonly Document: object;
+  readonly Problem: answers.ProblemOut;
+
+  readonly Why: inspection.WhyOut;
+  readonly History: inspection.HistoryOut;
+  readonly Traffic: inspection.TrafficOut;
+  readonly Waiters: inspection.WaitersOut;
+  readonly Values: inspection.ValuesOut;
+  readonly Findings: inspection.FindingsOut;
+  readonly Groups: inspection.GroupsOut;
+  readonly Timers: inspection.TimersOut;
+  readonly TakeLimits: inspection.TakeLimitsOut;
+  readonly Workers: runs.WorkersOut;
+  readonly Queues: runs.QueuesOut;
+  readonly Token: inspection.TokenOut;
+
+  readonly Run: runs.RunOut;
+  readonly RunError: runs.ErrorOut;
+  readonly RunLimit: runs.LimitWaitOut;
+  readonly RunRecord: runs.RecordOut;
+  readonly Runs: runs.RunsOut;
+  readonly Timeline: runs.TimelineOut;
+  readonly Stream: StreamOut;
+  readonly Definitions: DefinitionsOut;
+  readonly Tasks: readonly runs.TaskOut[];
+  readonly Heartbeat: runs.HeartbeatOut;
+  readonly TaskEnd: runs.TaskEndOut;
+  readonly Told: { readonly ID: string; readonly Inbox: string; readonly Created?: boolean };
+  readonly Answered: runs.AnsweredOut;
+  readonly Retried: runs.RetryOut;
+  readonly Forked: runs.ForkedOut;
+  readonly RunsChanged: runs.RunsChangedOut;
+
+  readonly ValueStore: values.ValueStoreOut;
+  readonly Sweep: values.SweepOut;
+  readonly ValueKey: values.ValueKeyOut;
+  /** @contentMediaType application/octet-stream */
+  readonly ValueBytes: string;
+}

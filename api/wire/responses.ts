@@ -1,0 +1,285 @@
+/**
+ * Turns records of the engine into JSON answers. JSON of users is copied as text, never parsed.
+ *
+ * Only {@link handOutChunks} shows the lock of a state: it is for the holder.
+ */
+import { inboxChannel } from "../../protocol/names.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { shownCase } from "../runs/traits.js";
+import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
+import type { HandOut } from "../../select/outcome.js";
+import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
+import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/responses.js";
+import type { Chunk } from "./json-writer.js";
+import { traitOut } from "../../protocol/limits.js";
+import { needOut, placeOut } from "./limits.js";
+import { splitLabel } from "./traits.js";
+
+// --------------------------------------------------------------------------------------------------------- states
+
+/** A state for `GET`. */
+export function stateChunks(state: State, data: Raw | undefined, showsHolder = false): Chunk[] {
+  const out = stateHead(state, data);
+  out.push(stateTail(state));
+  pushLast(out, state);
+  pushEndTraits(out, state);
+  if (showsHolder && state.lock) out.push(`,"Holder":{"Details":`, state.lock.details ?? "null", "}");
+  out.push("}");
+  return out;
+}
+
+/** Most hand-outs leave them out: they stay through its put-back, and would only make it larger. */
+function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
+  if (resumeOn !== undefined) out.push(`,"ResumeOn":${JSON.stringify(resumeOn)}`);
+  if (atEnd === undefined) return;
+  out.push(`,"AtEnd":[`);
+  atEnd.forEach(({ chan, value }, i) =>
+    out.push(`${i > 0 ? "," : ""}{"Chan":${JSON.stringify(chan)},"Value":`, value ?? "null", "}"),
+  );
+  out.push("]");
+}
+
+/** A state for its holder: with `Lock`, `LockUntil` and `Attempt`. */
+export function handOutChunks({ state, data }: HandOut): Chunk[] {
+  const out = stateHead(state, data);
+  // The worker of an object adds the reply to the message that it handles.
+  if (state.atEnd?.some(({ chan }) => chan === inboxChannel(state.id))) pushEndTraits(out, state);
+  const { lock } = state;
+  if (lock) {
+    out.push(`,"Lock":${JSON.stringify(lock.token)},"LockUntil":${lock.untilMs},"Attempt":${state.attempt}`);
+  }
+  out.push(stateTail(state));
+  pushLast(out, state);
+  out.push("}");
+  return out;
+}
+
+function stateHead(state: State, data: Raw | undefined): Chunk[] {
+  const out: Chunk[] = [`{"ID":${JSON.stringify(state.id)}`];
+  if (data) out.push(`,"Data":`, data);
+  out.push(`,"Selects":[`);
+  const selects = state.selects.map(asAsked);
+  selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : ""));
+  out.push(`],"Results":[`);
+  resultsOf(selects).forEach((result, i) => pushResult(out, result, i > 0 ? "," : ""));
+  out.push("]");
+  if (state.callback) {
+    const { uri, retryMs } = state.callback;
+    const retry = retryMs === undefined ? "" : `,"Retry":{"For":${retryMs}}`;
+    out.push(`,"Callback":{"Type":1,"URI":${JSON.stringify(uri)}${retry}}`);
+  }
+  if (state.vars) out.push(`,"Vars":`, state.vars);
+  if (state.labels) out.push(`,"Labels":${JSON.stringify(Object.fromEntries(state.labels.map(splitLabel)))}`);
+  if (state.priority) out.push(`,"Priority":${state.priority}`);
+  if (state.attemptsMax !== undefined) out.push(`,"AttemptsMax":${state.attemptsMax}`);
+  if (state.journal) out.push(`,"JournalLength":${state.journal.length},"JournalID":${state.journal.id}`);
+  out.push(`,"Status":"${state.status}","Version":${state.version}`);
+  return out;
+}
+
+function stateTail(state: State): string {
+  return (
+    `,"CreatedAt":${state.createdAtMs},"UpdatedAt":${state.updatedAtMs}` +
+    (state.life === undefined ? "" : `,"Life":${state.life}`) +
+    (state.limit ? `,"Limit":${JSON.stringify(traitOut(state.limit))}` : "") +
+    (state.places ? `,"Places":${JSON.stringify(state.places.map(placeOut))}` : "") +
+    (state.paused ? `,"PausedReason":${JSON.stringify(state.paused.reason)}` : "") +
+    (state.lastError === undefined ? "" : `,"LastError":${JSON.stringify(state.lastError)}`) +
+    (state.lastErrorAtMs === undefined ? "" : `,"LastErrorAt":${state.lastErrorAtMs}`) +
+    (state.callback && state.delayed ? `,"NextCallAt":${state.delayed.untilMs}` : "")
+  );
+}
+
+function pushLast(out: Chunk[], state: State): void {
+  if (state.lastDetails) out.push(`,"LastDetails":`, state.lastDetails);
+}
+
+/** In the order in which the selects resolved. */
+function resultsOf(selects: readonly Select[]): Result[] {
+  return selects.flatMap((select) => select.result ?? []).sort((a, b) => a.order - b.order);
+}
+
+/**
+ * A take that stands for a send to a gate (select/earlier/gates/) is shown as that send once it has its result. A worker of 0.3.0
+ * reads the answer of the gate from the result's `Data`, if the send shows no ticket.
+ */
+function asAsked(select: Select): Select {
+  const { cases, result } = select;
+  const earlier = result?.op === "take" && cases[0]?.op === "take" ? cases[0].earlier : undefined;
+  if (!result || !earlier) return select;
+  const { chan, ticket } = earlier;
+  return {
+    ...select,
+    cases: [{ op: "send", chan, data: ticket ?? noTicket }],
+    result: { ...result, op: "send", chan },
+  };
+}
+
+const noTicket = new Uint8Array();
+
+function pushSelect(out: Chunk[], select: Select, before: string): void {
+  out.push(`${before}{"ID":${JSON.stringify(select.id)},"Cases":[`);
+  select.cases.forEach((one, i) => pushCase(out, one, i > 0 ? "," : ""));
+  out.push(`],"Choice":"${select.choice}"`);
+  if (select.result) pushResult(out, select.result, `,"Result":`);
+  out.push("}");
+}
+
+function pushCase(out: Chunk[], one: Case, before: string): void {
+  const op = `${before}{"Op":${caseOps[one.op]}`;
+  switch (one.op) {
+    case "recv":
+    case "send":
+      out.push(`${op},"Chan":${JSON.stringify(one.chan)}`);
+      if (one.op === "send" && one.data !== noTicket) out.push(`,"Data":`, one.data ?? "null");
+      out.push(one.notBeforeMs === undefined ? "}" : `,"NotBefore":${one.notBeforeMs}}`);
+      return;
+    case "time":
+      out.push(
+        one.form.kind === "chan" ? `${op},"Chan":${JSON.stringify(one.form.chan)}}` : `${op},"At":${one.deadlineMs}}`,
+      );
+      return;
+    case "default":
+      out.push(`${op}}`);
+      return;
+    case "take":
+      out.push(op);
+      return pushTake(out, one);
+  }
+}
+
+function pushTake(out: Chunk[], { needs, as, evict, isRevocable, notBeforeMs }: Take): void {
+  if (evict) out.push(`,"Evict":{"Chan":${JSON.stringify(evict.chan)},"Value":`, evict.value ?? "null", "}");
+  const members = { Needs: needs.map(needOut), As: as, Revocable: isRevocable, NotBefore: notBeforeMs };
+  out.push(`,${JSON.stringify(members).slice(1)}`);
+}
+
+/** A page of the journal of a state. */
+export function journalChunks({ state, entries }: JournalRecord, from: number): Chunk[] {
+  const { length = 0, id = 0 } = state.journal ?? {};
+  const out: Chunk[] = [`{"ID":${JSON.stringify(state.id)},"From":${from},"Entries":[`];
+  entries.forEach((entry, i) => out.push(i > 0 ? "," : "", entry));
+  out.push(`],"JournalLength":${length},"JournalID":${id},"Version":${state.version}}`);
+  return out;
+}
+
+// -------------------------------------------------------------------------------------------------------- results
+
+export function resultChunks(result: Result): Chunk[] {
+  const out: Chunk[] = [];
+  pushResult(out, result, "");
+  return out;
+}
+
+function pushResult(out: Chunk[], result: Result, before: string): void {
+  const { chan, closed, error } = result;
+  out.push(
+    `${before}{"Select":${JSON.stringify(result.select)},"Case":${shownCase(result)},"Op":${caseOps[result.op]}` +
+      (chan === undefined ? "" : `,"Chan":${JSON.stringify(chan)}`),
+  );
+  if (result.op === "recv" || result.data) out.push(`,"Data":`, result.data ?? "null");
+  out.push(
+    `,"Ok":${result.ok}` +
+      (closed === undefined ? "" : `,"Closed":${closed}`) +
+      (error === undefined ? "" : `,"Error":"${error}"`) +
+      `,"At":${result.atMs},"Index":${result.index}}`,
+  );
+}
+
+// ---------------------------------------------------------------------------------------------------- the small ones
+
+export function putAnswerOut(answer: PutAnswer): PutAnswerOut {
+  const { lease, spawned } = answer;
+  return {
+    ID: answer.id,
+    Status: answer.status,
+    Version: answer.version,
+    CreatedAt: answer.createdAtMs,
+    UpdatedAt: answer.updatedAtMs,
+    ...(answer.life !== undefined && { Life: answer.life }),
+    ...(answer.journalLength !== undefined && { JournalLength: answer.journalLength }),
+    ...(lease && { Lock: lease.token, LockUntil: lease.untilMs, Attempt: lease.attempt }),
+    ...(spawned && {
+      Spawned: spawned.map((one) =>
+        "code" in one ? { ID: one.id, Code: one.code } : { ID: one.id, Status: one.status, Version: one.version },
+      ),
+    }),
+  };
+}
+
+export function channelOut(chan: Chan, oldestWaiterMs?: number): ChannelOut {
+  return {
+    Chan: chan.id,
+    Buffer: chan.buffer,
+    Values: chan.count,
+    Senders: chan.sendq.count,
+    Receivers: chan.recvq.count,
+    Closed: chan.closed !== undefined,
+    ...(chan.closed?.atMs !== undefined && { ClosedAt: chan.closed.atMs }),
+    OldestWaiter: oldestWaiterMs ?? null,
+    ...(chan.owners && { Owners: chan.owners.flatMap((one) => (one.untilMs === undefined ? one.state : [])) }),
+  };
+}
+
+export function eventOut(event: Event): EventOut {
+  const { index, atMs, type, id, status, version } = event;
+  const what = type.startsWith("chan.") ? { Chan: id } : { ID: id };
+  return {
+    Index: index,
+    At: atMs,
+    Type: type,
+    ...what,
+    ...(status !== undefined && { Status: status }),
+    ...(version !== undefined && { Version: version }),
+  };
+}
+
+export function clusterOut(cluster: Awaited<ReturnType<Node["cluster"]>>): ClusterOut {
+  const Backup = backupOut(cluster.nodes);
+  return {
+    ID: cluster.id,
+    ClusterVersion: cluster.version,
+    Nodes: cluster.nodes.map((node) => ({
+      ID: node.id,
+      Address: node.api,
+      Peer: node.peer,
+      Role: node.voter || node.role !== "follower" ? node.role : "learner",
+      Voter: node.voter,
+      Instance: node.instance,
+      Term: node.term,
+      Leader: node.leader,
+      LastIndex: node.lastIndex,
+      CommitIndex: node.commitIndex,
+      AppliedIndex: node.appliedIndex,
+      FlushedIndex: node.flushedIndex,
+      LagMs: node.lagMs,
+      DBBytes: node.dbBytes,
+      ClockSkewMs: node.skewMs,
+      Reachable: node.reachable,
+      At: node.atMs,
+      Version: node.version,
+      ...(node.stateHash && { StateHash: { Index: node.stateHash.index, Hash: node.stateHash.hash } }),
+      ...(node.diskFreeBytes !== undefined && { DiskFreeBytes: node.diskFreeBytes }),
+      Alarms: node.alarms.map(({ kind, sinceMs, about }) => ({ Kind: kind, Since: sinceMs, About: about })),
+    })),
+    Removed: cluster.removed,
+    Changing: cluster.changing,
+    ...(Backup && { Backup }),
+  };
+}
+
+function backupOut(nodes: readonly MemberStatus[]): BackupOut | undefined {
+  const uploading = nodes.filter(({ reachable, backup }) => reachable && backup?.isUploading === true);
+  // A leader that was replaced may not know it yet.
+  const { id = "", backup } = uploading.sort((a, b) => b.term - a.term)[0] ?? {};
+  if (backup === undefined) return undefined;
+  const { url, isEncrypted, index, lagMs, problem } = backup;
+  return {
+    URL: url,
+    Node: id,
+    Encrypted: isEncrypted,
+    Index: index,
+    LagMs: lagMs,
+    ...(problem && { Problem: problem }),
+  };
+}

@@ -1,0 +1,108 @@
+/**
+ * What a survey of many records says about each: whether it needs a person, and to which group of waits it belongs.
+ */
+import { isEnded } from "../../select/states/draft.js";
+import type { Steps } from "../../select/txn.js";
+import type { Chan, State } from "../../select/types.js";
+import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
+import { undoingText } from "../../runs/format/owed.js";
+import { gaveUp } from "../../runs/format/pauses.js";
+import { isOfLimit } from "../../protocol/frozen/limits.js";
+import { gateAt } from "../../runs/views/waiting.js";
+import { waitersOf } from "./channel.js";
+import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
+import { usualPartners } from "./partners.js";
+import { findingOf, membersMax, problemIn } from "./problems.js";
+import type { Reader } from "./reader.js";
+import { errorOf, sinceOf } from "./state.js";
+import { groupOf } from "./traffic.js";
+
+export interface Survey {
+  readonly prefix: string;
+  readonly nowMs: number;
+  /** Shorter waits are normal. */
+  readonly olderMs: number;
+}
+
+export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
+  const { id, status, paused } = state;
+  const lastError = errorOf(reader, state) ?? paused?.reason;
+  // Of a failed compensation, a worker up to 0.3 has left only this text.
+  const mayOwe = status === "failed" && lastError?.includes(undoingText) === true;
+  const problem = paused || mayOwe ? problemIn(reader, state) : undefined;
+  const own = problem && findingOf(problem, id);
+  if (own) return own;
+  if (status === "failed" || problem || gaveUp(paused?.reason)) {
+    const about = { ...(lastError && { Error: lastError }), ...(problem && { Problem: problem.Code }) };
+    return {
+      Kind: "failed",
+      Since: sinceOf(reader, state),
+      Members: [id],
+      ...about,
+      ...(status === "failed" && { Ended: true }),
+    };
+  }
+  if (status !== "waiting") return undefined;
+  const circle = circleOf(reader, yield* reachOf(reader, state, false), id);
+  if (circle === undefined) return orphanOf(reader, state, survey);
+  // The first member reports the circle.
+  if (circle.Members.some((other) => other < id && other.startsWith(survey.prefix))) return undefined;
+  return circle.Until === undefined || survey.nowMs - circle.Since >= survey.olderMs ? circle : undefined;
+}
+
+/** No case of the state has a partner, and a select without a timer waits much longer than similar ones did. */
+function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): FindingOut | undefined {
+  const waits = reader.waits.get(state) ?? [];
+  if (waits.some((wait) => isHidden(wait) || hasPartner(wait))) return undefined;
+  const timed = new Set(waits.flatMap(({ Select, At }) => (At === undefined ? [] : Select)));
+  for (const { Select, Op, Chan, Since, Routine } of waits) {
+    if (Op === "time" || Op === "take" || Chan == null || Since === undefined || Routine || timed.has(Select)) continue;
+    const normalMs = Math.max(olderMs, 2 * (reader.similar(Chan, Op)?.longestMs ?? 0));
+    if (nowMs - Since >= normalMs) return { Kind: "orphan", Since, Members: [state.id], Chan };
+  }
+  return undefined;
+}
+
+/** A sender at a buffer is left to the finding `full`. A limit serves its queue itself. */
+function hasPartner({ Op, Chan, Buffer, Partners }: WaitOut): boolean {
+  if ((Op === "send" && Buffer) || Op === "take" || gateAt(Chan) !== undefined) return true;
+  return Partners.some(
+    ({ Because, Status = "done" }) => Because === "earlier" || (Because !== "similar" && !isEnded(Status)),
+  );
+}
+
+/** A buffer of one without waiters is a lock that is held, or a value that is ready. */
+export function isFull({ buffer, count, closed, sendq }: Chan): boolean {
+  return buffer > 0 && count === buffer && !closed && (buffer > 1 || sendq.count > 0);
+}
+
+export function* findInChan(reader: Reader, { id }: Chan, { nowMs, olderMs }: Survey): Steps<FindingOut | undefined> {
+  const chan = reader.chan(id);
+  if (!chan || !isFull(chan) || isOfLimit(id)) return undefined;
+  const { Waiters } = yield* waitersOf(reader, id, { limit: membersMax });
+  const Since = Math.floor(chan.last?.send?.atMs ?? Waiters[0]?.Since ?? reader.traffic.chans.sinceMs);
+  if (nowMs - Since < olderMs) return undefined;
+  return { Kind: "full", Since, Members: Waiters.flatMap(({ Who }) => Who.ID ?? []), Chan: id };
+}
+
+/** Counts the waiting cases of the state in their groups. */
+export function* addToGroups(reader: Reader, state: State, groups: Map<string, GroupOut>): Steps<void> {
+  const States = groupOf(state.id, "state");
+  for (const { Op, Chan, Since, Routine, Partners: own } of yield* waitsOf(reader, state)) {
+    if (Op === "time" || Op === "take" || Chan == null || Since === undefined || Routine) continue;
+    const Chans = groupOf(Chan);
+    const key = `${States}\0${Op}\0${Chans}`;
+    const known = groups.get(key);
+    if (known) {
+      groups.set(key, { ...known, Count: known.Count + 1, ...(Since < known.Since && { Since, Oldest: state.id }) });
+      continue;
+    }
+    const { count = 0, waitedMs = 0 } = reader.similar(Chan, Op) ?? {};
+    const usual = usualPartners(reader, { chan: Chan, side: Op });
+    groups.set(key, {
+      ...{ States, Op, Chans, Count: 1, Oldest: state.id, Since, Partners: usual.length > 0 ? usual : own },
+      ...(count > 0 && { UsualMs: Math.round(waitedMs / count) }),
+    });
+    if (reader.endsStep()) yield;
+  }
+}

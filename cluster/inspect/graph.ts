@@ -1,0 +1,147 @@
+/**
+ * The wait-for graph: the waiting cases of a state, the states that they lead to, and circles among them.
+ *
+ * Any one case wakes a state. So a cycle counts only if no known partner that can be reached from it is able to act (a
+ * knot, in the OR model of deadlocks).
+ */
+import { isEnded } from "../../select/states/draft.js";
+import { keys } from "../../select/keys.js";
+import type { Steps } from "../../select/txn.js";
+import type { Select, State } from "../../select/types.js";
+import type { FindingOut, LinkOut, WaitOut } from "../../protocol/inspection.js";
+import { isOfLimit } from "../../protocol/frozen/limits.js";
+import { gateAt } from "../../runs/views/waiting.js";
+import { holdersOf } from "./limits.js";
+import { existing, isRoutine, partnersOf } from "./partners.js";
+import type { Reader } from "./reader.js";
+import { takeWaitOf, waitsOnlyForHolders } from "./takes.js";
+
+/** Cases of one state, and links that one search follows. */
+const casesMax = 1000;
+const linksMax = 2000;
+/** A select at a limit names it in one of its first cases. */
+const limitCasesMax = 2;
+
+export function* waitsOf(reader: Reader, state: State): Steps<readonly WaitOut[]> {
+  const known = reader.waits.get(state);
+  if (known) return known;
+  const waits: WaitOut[] = [];
+  for (const select of state.selects.filter(({ result }) => !result))
+    for (const at of select.cases.keys()) {
+      if (waits.length >= casesMax || reader.givesUp()) {
+        reader.isComplete = false;
+        return waits;
+      }
+      waits.push(waitOf(reader, state, select, at));
+      reader.spend();
+      if (reader.endsStep()) yield;
+    }
+  reader.waits.set(state, waits);
+  return waits;
+}
+
+function waitOf(reader: Reader, state: State, select: Select, at: number): WaitOut {
+  const one = select.cases[at];
+  if (one?.op === "take") return takeWaitOf(reader, select, at);
+  const Op = one?.op === "send" || one?.op === "recv" ? one.op : "time";
+  const wait: { -readonly [K in keyof WaitOut]: WaitOut[K] } = { Select: select.id, Case: at, Op, Partners: [] };
+  if (one?.op === "time") wait.At = one.deadlineMs;
+  if (one === undefined || !("chan" in one) || (one.chan !== null && !reader.sees(one.chan))) return wait;
+  wait.Chan = one.chan;
+  if (one.chan === null) return wait;
+  const place = { chan: one.chan, side: one.op };
+  const chan = reader.chan(one.chan);
+  const waiter = chan && reader.waiter(chan, one.op, keys.waiter(select.seq, at));
+  if (waiter) {
+    wait.Since = Math.floor(waiter.sinceMs);
+    wait.Of = chan[`${one.op}q`].count;
+    wait.Buffer = chan.buffer;
+  } else if (one.notBeforeMs !== undefined) wait.At = one.notBeforeMs;
+  const gate = gateAt(one.chan);
+  if (gate !== undefined) wait.Partners = existing(reader, holdersOf(reader, gate).ids, "holder");
+  else if (isRoutine(reader, state, place) || servesLimit(state, select)) wait.Routine = true;
+  else wait.Partners = partnersOf(reader, state, place);
+  return wait;
+}
+
+/** All other cases of a select at a limit are a part of that wait. */
+function servesLimit({ id }: State, { cases }: Select): boolean {
+  return isOfLimit(id) || cases.slice(0, limitCasesMax).some((one) => "chan" in one && isOfLimit(one.chan ?? ""));
+}
+
+/** All that one state waits for, directly or not. */
+export interface Reach {
+  /** By ID, the nearest first. */
+  readonly states: Map<string, { readonly state: State; readonly links: readonly LinkOut[] }>;
+  /** Somebody can act, or the search has not seen everything. */
+  isOpen: boolean;
+  /** The first timer. */
+  untilMs: number;
+}
+
+/** @param whole go on when it is clear that there is no circle */
+export function* reachOf(reader: Reader, start: State, whole: boolean): Steps<Reach> {
+  const reach: Reach = { states: new Map(), isOpen: false, untilMs: Infinity };
+  const ids = new Set([start.id]);
+  let count = 0;
+  for (const id of ids) {
+    const state = id === start.id ? start : reader.state(id);
+    if (state?.status !== "waiting") reach.isOpen = true;
+    if (reach.isOpen && !whole) break;
+    if (state?.status !== "waiting") continue;
+    const waits = yield* waitsOf(reader, state);
+    const links = waits.flatMap((wait) => linksOf(id, wait));
+    reach.states.set(id, { state, links });
+    for (const link of links) ids.add(link.For);
+    for (const { At = Infinity } of waits) reach.untilMs = Math.min(reach.untilMs, At);
+    const isCut = (count += links.length) > linksMax || !reader.waits.has(state) || reader.givesUp();
+    const isPartial = isCut || waits.some(isHidden);
+    if (isPartial) reader.isComplete = false;
+    reach.isOpen ||= isPartial || waits.some((wait) => isServedFromOutside(reader, wait));
+    if (isCut) break;
+    if (reader.endsStep()) yield;
+  }
+  return reach;
+}
+
+export function isHidden({ Op, Chan, Limit, At, Partners }: WaitOut): boolean {
+  if (Op === "take" ? (Limit ?? At) === undefined : Op !== "time" && Chan === undefined) return true;
+  return Partners.some(({ Kind, Because }) => Kind === "hidden" && Because !== "similar");
+}
+
+function isServedFromOutside(reader: Reader, wait: WaitOut): boolean {
+  if (wait.Op === "take") return !waitsOnlyForHolders(reader, wait);
+  const { Chan, Partners } = wait;
+  const [latest] = Partners;
+  const gate = gateAt(Chan);
+  if (gate !== undefined) return !holdersOf(reader, gate).areAll;
+  return latest?.Kind === "request" && latest.Because === "earlier";
+}
+
+function linksOf(ID: string, { Op, Limit, Chan = Limit?.ID, Partners }: WaitOut): LinkOut[] {
+  if (Op === "time" || Chan == null) return [];
+  return Partners.flatMap(({ ID: For, Status, Because }) =>
+    For && Status && !isEnded(Status) && Because !== "similar" ? { ID, Op, Chan, For, Because } : [],
+  );
+}
+
+/** The shortest circle through the state `id`. */
+export function circleOf(reader: Reader, { states, isOpen, untilMs }: Reach, id: string): FindingOut | undefined {
+  if (isOpen) return undefined;
+  const reachedBy = new Map<string, LinkOut | undefined>([[id, undefined]]);
+  for (const from of reachedBy.keys()) {
+    reader.spend();
+    const links = states.get(from)?.links ?? [];
+    for (const link of links) if (!reachedBy.has(link.For)) reachedBy.set(link.For, link);
+    const Links: LinkOut[] = [];
+    for (let link = links.find(({ For }) => For === id); link; link = reachedBy.get(link.ID)) Links.unshift(link);
+    if (Links.length === 0) continue;
+    const members = Links.flatMap(({ ID }) => states.get(ID)?.state ?? []);
+    // The members were read at different times. They wait together only if none has changed since.
+    if (members.some((one) => reader.state(one.id)?.version !== one.version)) return undefined;
+    const Since = Math.floor(Math.max(...members.map(({ updatedAtMs }) => updatedAtMs)));
+    const Members = members.map((one) => one.id);
+    return { Kind: "circle", Since, Members, Links, ...(untilMs < Infinity && { Until: untilMs }) };
+  }
+  return undefined;
+}

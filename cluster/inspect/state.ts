@@ -1,0 +1,107 @@
+/**
+ * Answers about one state: why it does not go on, and what has happened to it.
+ */
+import { dataOf } from "../../select/states/data.js";
+import type { Change } from "../../select/states/history.js";
+import { keys } from "../../select/keys.js";
+import type { Steps } from "../../select/txn.js";
+import type { State, Waiter } from "../../select/types.js";
+import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { errorMessageOf } from "../../runs/format/run.js";
+import { gateAt, placesMax } from "../../runs/views/waiting.js";
+import { circleOf, reachOf, waitsOf } from "./graph.js";
+import type { Paging, Reader } from "./reader.js";
+
+export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
+  const { id, status, lock, delayed, callback, paused } = state;
+  const lastError = errorOf(reader, state);
+  const Since = sinceOf(reader, state);
+  const waits = yield* waitsOf(reader, state);
+  // The place at a limit comes before the graph, which may use up the work.
+  const placed: WaitOut[] = [];
+  for (const wait of waits) placed.push(gateAt(wait.Chan) ? yield* withPlace(reader, state, wait, placesMax) : wait);
+  const reach = yield* reachOf(reader, state, true);
+  let circle: FindingOut | undefined;
+  for (const member of reach.states.keys()) {
+    circle = circleOf(reader, reach, member);
+    if (circle || reader.givesUp()) break;
+    if (reader.endsStep()) yield;
+  }
+  const Waits: WaitOut[] = [];
+  for (const wait of placed) Waits.push(gateAt(wait.Chan) ? wait : yield* withPlace(reader, state, wait, Infinity));
+  return {
+    ...{ ID: id, Status: status, Since, Attempt: state.attempt },
+    ...(lock?.worker !== undefined && { Worker: lock.worker }),
+    ...(lock && { LeaseUntil: lock.untilMs }),
+    ...(delayed && { DelayedUntil: delayed.untilMs }),
+    ...(callback && { Callback: callback.uri }),
+    ...(paused && { PausedReason: paused.reason }),
+    ...(lastError !== undefined && { LastError: lastError }),
+    Waits,
+    Links: [...reach.states.values()].flatMap(({ links }) => links),
+    ...(circle && { Circle: circle }),
+    KnownSince: Math.floor(reader.traffic.chans.sinceMs),
+    Complete: reader.isComplete,
+  };
+}
+
+/** Larger data is not searched for an error, and longer messages are cut. */
+const dataBytesMax = 64 * 1024;
+const messageMax = 1024;
+
+/** A process of the SDK that has failed has the error in its data. */
+export function errorOf(reader: Reader, state: State): string | undefined {
+  const data = state.status === "failed" ? dataOf(reader, state) : undefined;
+  reader.spend(data?.length);
+  if (data === undefined || data.length > dataBytesMax) return state.lastError;
+  return errorMessageOf(JSON.parse(new TextDecoder().decode(data)))?.slice(0, messageMax) ?? state.lastError;
+}
+
+/** Since when the state has its status. A pending state counts from its oldest result. */
+export function sinceOf(reader: Reader, state: State): number {
+  const { status, selects, updatedAtMs } = state;
+  if (status === "pending") return Math.floor(Math.min(...selects.map(({ result }) => result?.atMs ?? updatedAtMs)));
+  const cause = status === "running" ? "handed_out" : status;
+  return Math.floor(reader.changes(state).find(([kind]) => kind === cause)?.[1] ?? updatedAtMs);
+}
+
+/** Walks towards both ends of the queue, until it reaches one. */
+function* withPlace(reader: Reader, { selects }: State, wait: WaitOut, walkedMax: number): Steps<WaitOut> {
+  if (wait.Of === undefined || wait.Op === "take") return wait;
+  if (wait.Of === 1) return { ...wait, Place: 1 };
+  const seq = selects.find(({ id }) => id === wait.Select)?.seq ?? 0;
+  let ahead = reader.get<Waiter>(keys.waiter(seq, wait.Case));
+  for (let behind = ahead, walked = 0; ahead && behind && walked <= walkedMax && !reader.givesUp(); walked++) {
+    if (ahead.prev === undefined) return { ...wait, Place: walked + 1 };
+    if (behind.next === undefined) return { ...wait, Place: Math.max(1, wait.Of - walked) };
+    [ahead, behind] = [reader.get<Waiter>(ahead.prev), reader.get<Waiter>(behind.next)];
+    if (reader.endsStep()) yield;
+  }
+  reader.isComplete = false;
+  return wait;
+}
+
+/** The cursor is the number of the next change. */
+export function* historyOf(reader: Reader, state: State, { cursor, limit }: Paging): Steps<HistoryOut> {
+  const Total = state.history?.count ?? 0;
+  const changes = reader.changes(state);
+  const from = Math.max(0, Total - (Number(cursor) || Total));
+  const Changes: ChangeOut[] = [];
+  for (const change of changes.slice(from, from + limit)) {
+    Changes.push(changeOut(reader, change));
+    if (reader.endsStep()) yield;
+  }
+  return { ID: state.id, Changes, Total, Cursor: from + limit < changes.length ? `${Total - from - limit}` : null };
+}
+
+/** What the text of a change is, if not the ID of a select. */
+const texts: Partial<Record<ChangeKind, keyof ChangeOut>> = { handed_out: "Worker", error: "Reason", paused: "Reason" };
+
+function changeOut(reader: Reader, [Kind, atMs, Index, text, other, chan]: Change): ChangeOut {
+  return {
+    ...{ Kind, At: Math.floor(atMs), Index },
+    ...(text != null && { [texts[Kind] ?? "Select"]: text }),
+    ...(chan != null && reader.sees(chan) && { Chan: chan }),
+    ...(other != null && { Other: reader.party(other) }),
+  };
+}

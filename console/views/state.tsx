@@ -1,0 +1,92 @@
+/** One state as the node stores it: why it waits, its selects, its history and its values. */
+import { isProcessData } from "../../runs/format/format.js";
+import { statePath } from "../../protocol/paths.js";
+import type { SelectOut, StateOut } from "../../protocol/responses.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
+import type { WhyOut } from "../../protocol/inspection.js";
+import { excerpt } from "../data/json.js";
+import { pace, useLive } from "../data/live.js";
+import { runUrl, searchUrl } from "../data/route.js";
+import { stateActions } from "../parts/actions.js";
+import { Buttons } from "../parts/buttons.js";
+import { SelectCode, Values } from "../parts/code.js";
+import { chainOf, Diagram } from "../parts/diagram.js";
+import { Icon } from "../parts/icon.js";
+import { Facts, Head, Link, Progress, Section } from "../parts/page.js";
+import { count, Countdown, moment, number } from "../parts/time.js";
+import { History } from "./history.js";
+import { Why } from "./why.js";
+
+export function ProcessView({ name }: { name: string }) {
+  const live = useLive((get) => get<StateOut>(statePath(name)), pace.quick);
+  const { data: state, error } = live;
+  if (error?.code === "not_found")
+    return <Head title={name} text="No state has this name. It has not begun, or was deleted." />;
+  return (
+    <>
+      <Head title={[state && <Icon of={state.Status} spoken />, name]}>
+        {isProcessData(state?.Data) && <Link text="Open the run" to={runUrl(name)} look="button" />}
+        {state && <Buttons actions={stateActions} item={state} />}
+      </Head>
+      <Progress of={live} />
+      {state && <Details state={state} />}
+    </>
+  );
+}
+
+function Details({ state }: { state: StateOut }) {
+  const live = useLive((get) => get<WhyOut>(`${statePath(state.ID)}/why`), pace.slow, state.Version);
+  const why = live.data;
+  const links = why?.Circle?.Links ?? why?.Links ?? [];
+  const selects = state.Selects.toSorted((a, b) => Number(a.ID === cancelSelect) - Number(b.ID === cancelSelect));
+  const diagram = <Diagram chains={links.map(chainOf)} isRing={!!why?.Circle} />;
+  return (
+    <>
+      <Progress of={live} />
+      {why && <Why state={state} why={why} />}
+      {links.some(({ ID }) => ID !== state.ID) && <Section title="Who waits for whom">{diagram}</Section>}
+      <div class="columns">
+        <div class="stack">
+          {selects.length > 0 && <Section title="Selects">{selects.map((one) => code(one, why))}</Section>}
+          <History state={state} />
+        </div>
+        <div class="stack">
+          <Section title="Facts">{facts(state)}</Section>
+          {values(state)}
+        </div>
+      </div>
+    </>
+  );
+}
+
+function code({ ID, Cases, Result }: SelectOut, why?: WhyOut) {
+  const notes = Cases.map((_, n) => {
+    if (Result) return n !== Result.Case ? "withdrawn" : Result.Op === 1 ? `has ${excerpt(Result.Data)}` : "has fired";
+    const { At, Routine, Place = "?", Of } = why?.Waits.find(({ Select, Case }) => Select === ID && Case === n) ?? {};
+    if (At) return ["in ", <Countdown at={At} />];
+    return Routine ? "always listens here" : Of && (Of === 1 ? "alone in line" : `${Place} of ${number(Of)} in line`);
+  });
+  return <SelectCode id={ID} cases={Cases} won={Result?.Case} notes={notes} />;
+}
+
+function facts({ Status, Version, Priority, Callback, Labels = {}, CreatedAt, UpdatedAt, JournalLength }: StateOut) {
+  const labels = Object.entries(Labels).map((pair) => pair.join("="));
+  const links = labels[0] && labels.map((text) => <Link text={text} to={searchUrl("processes", text)} />);
+  const times = { Created: moment(CreatedAt), Changed: moment(UpdatedAt) };
+  const all = {
+    Status,
+    ...times,
+    Version,
+    Priority,
+    Journal: JournalLength ? count(JournalLength, "entry", "entries") : undefined,
+    Callback: Callback?.URI,
+    Labels: links,
+  };
+  return <Facts of={all} />;
+}
+
+function values({ Vars: Variables, LastDetails, Data }: StateOut) {
+  // The data of a run has the seed of its secret IDs, so it is folded.
+  const data: unknown = isProcessData(Data) ? { stored: Data } : (Data ?? undefined);
+  return <Values of={{ Variables, "Last heartbeat": LastDetails, Data: data }} />;
+}

@@ -1,0 +1,60 @@
+/**
+ * A request to a run and its answer, as their channels have them.
+ *
+ * The channel of a request has no buffer, so a request that the run has not taken in time never has an effect. The run answers by
+ * closing a channel that the request names.
+ */
+import { answerChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
+import type { CaseBody } from "../../protocol/requests.js";
+import type { Letter, Stored, WrittenError } from "./run.js";
+
+/** How long a caller waits by default. */
+export const askWaitMs = 10_000;
+
+export interface Question extends Letter {
+  /** The last part of the name of the channel for the answer: 32 hex digits. */
+  readonly reply: string;
+}
+
+/** Why a request that the run has taken gets no value. */
+export interface Rejection {
+  /** The code has refused it, the schema has, or its iteration has ended. */
+  readonly why: "refused" | "invalid_value" | "unanswered";
+  readonly error: WrittenError;
+}
+
+export type Answer = Stored | Rejection;
+
+/** Undefined if somebody has sent another value to the channel of a request. */
+export function replyKeyIn(sent: unknown): string | undefined {
+  const { reply } = (sent ?? {}) as Partial<Question>;
+  return typeof reply === "string" && /^[0-9a-f]{32}$/.test(reply) ? reply : undefined;
+}
+
+/** The channel for the answer, if this case sends a request. */
+export function answerChannelFor({ Chan, Data }: CaseBody): string | undefined {
+  const reply = replyKeyIn(Data);
+  if (reply === undefined || requestNameIn(Chan) === undefined) return undefined;
+  const to = ownerOf(String(Chan));
+  return to === undefined ? undefined : answerChannel(to, reply);
+}
+
+export function rejection(why: Rejection["why"], message: string, code: string = why): Rejection {
+  return { why, error: { message, code } };
+}
+
+/** @param closedWith anybody can close a channel, so this may be any value */
+export function answerIn(closedWith: unknown): Answer {
+  const isObject = typeof closedWith === "object" && closedWith !== null;
+  if (isObject && ("value" in closedWith || ("why" in closedWith && "error" in closedWith)))
+    return closedWith as Answer;
+  return rejection("unanswered", "The channel for the answer was closed without an answer.");
+}
+
+export function notTakenText(id: string, name: string): string {
+  return `${id} has not taken the request ${name} in time, so the request has no effect.`;
+}
+
+export function endedText(id: string, name: string): string {
+  return `${id} has ended without an answer to the request ${name}.`;
+}

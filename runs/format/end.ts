@@ -1,0 +1,70 @@
+/**
+ * The data of a run that has ended, whoever ends it: a worker of the SDK, a node for a worker that has only HTTP, or an operator.
+ */
+import { endedFormat, readAs } from "./format.js";
+import { inboxChannel } from "../../protocol/names.js";
+import type { Json } from "../../protocol/responses.js";
+import type { Completion, DoneData, JournalEntry, RunningData } from "./run.js";
+import type { RunStatus } from "../../protocol/runs.js";
+
+export interface End {
+  readonly status: Extract<RunStatus, "completed" | "failed" | "cancelled" | "terminated">;
+  readonly result: Completion;
+  /** The run as it was at its end. It has at most one of these two. */
+  readonly forRetry?: DoneData["run"] | undefined;
+  readonly forTimeline?: DoneData["ran"] | undefined;
+  readonly owed?: DoneData["owed"] | undefined;
+  readonly undone?: boolean;
+  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "promises">;
+}
+
+export function endOf(
+  run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
+  { status, result, forRetry, forTimeline, owed, undone, values }: End,
+): DoneData {
+  const ended: Omit<DoneData, "slct"> = {
+    process: run.process,
+    version: run.version,
+    ...(run.request !== undefined && { request: run.request }),
+    result: "error" in result && status !== "completed" && statusIn(result) !== status ? { ...result, status } : result,
+    ...(status === "failed" && { failed: true }),
+    ...((status === "cancelled" || status === "terminated") && { end: status }),
+    ...(forRetry && { run: forRetry }),
+    ...(forTimeline && { ran: forTimeline }),
+    ...(undone && { undone }),
+    ...values,
+    ...(owed !== undefined && { owed }),
+  };
+  return Object.assign({}, endedFormat, ended);
+}
+
+/** A run that was cancelled may still complete. The end of its time is a failure. */
+export function endStatusOf(result: Completion, isCancelled: boolean): End["status"] {
+  if (!("error" in result)) return "completed";
+  return isCancelled ? "cancelled" : "failed";
+}
+
+/** How a run has ended, from the value of its result channel. Anybody can close a channel, so that may be any value. */
+export function statusIn(closedWith: unknown): End["status"] | undefined {
+  if (typeof closedWith !== "object" || closedWith === null) return undefined;
+  if (!("error" in closedWith)) return "value" in closedWith ? "completed" : undefined;
+  const { error, status = error?.code } = closedWith as { error?: { code?: unknown } | null; status?: unknown };
+  return status === "cancelled" || status === "terminated" ? status : "failed";
+}
+
+/** What the callers of a run get if it is deleted before its end. */
+export const deletedResult = { error: { message: "the run was deleted", code: "deleted", maybeDone: true } } as const;
+
+/** The message that the object `id` has received with this entry, if it has. */
+export function messageIn(entry: JournalEntry, id: string): Json | undefined {
+  return entry.is === `recv ${inboxChannel(id)}` ? readAs(entry, "wait")?.data : undefined;
+}
+
+/** No channel has a longer name. */
+const replyLengthMax = 256;
+
+/** The channel on which the sender of a message to an object awaits the reply. Anybody can send any value there. */
+export function replyChannelOf(message: Json | undefined): string | undefined {
+  const reply = (message as { readonly reply?: unknown } | null | undefined)?.reply;
+  return typeof reply === "string" && reply.length <= replyLengthMax ? reply : undefined;
+}

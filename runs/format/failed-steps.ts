@@ -1,0 +1,53 @@
+/**
+ * How the data of a run holds its steps that will be tried again. Each commit repeats them, and a run can have 20,000 when a
+ * provider is down or a worker has died. So only the first ones keep their errors, and the others are stored in groups.
+ */
+import { present } from "../../protocol/frozen/present.js";
+import type { RetryGroup, RunningData, StepRetry } from "./run.js";
+
+type Packed = Pick<RunningData, "retries" | "moreRetries">;
+
+/** Characters of the records that keep their errors, as JSON. */
+const wholeLengthMax = 128 * 1024;
+
+const notKept = { message: "its error was not kept, because too many steps of the run have failed at once" } as const;
+
+export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Packed {
+  const retries: Record<string, StepRetry> = {};
+  const groups = new Map<string, RetryGroup & { readonly steps: Record<string, string> }>();
+  let length = 0;
+  for (const [op, retry] of all) {
+    const { is, attempts, lost, details, isExhausted } = retry;
+    if (length < wholeLengthMax && retry.error !== notKept) {
+      length += JSON.stringify(retry).length;
+      retries[op] = retry;
+      continue;
+    }
+    const dueAt = retry.dueAt === undefined ? undefined : wholeSecond(retry.dueAt);
+    const counts = { attempts, ...(lost !== undefined && { lost }), ...(dueAt !== undefined && { dueAt }) };
+    // Readers look for a step that is retried only in `retries`, and the next attempt needs the details of its heartbeat.
+    if (length === 0 || details !== undefined || isExhausted) {
+      length += 1;
+      retries[op] = { is, ...counts, error: notKept, ...present({ details, isExhausted }) };
+      continue;
+    }
+    const key = `${attempts} ${lost} ${dueAt}`;
+    const group = groups.get(key) ?? { ...counts, steps: {} };
+    groups.set(key, group);
+    group.steps[op] = is;
+  }
+  return { retries, ...(groups.size > 0 && { moreRetries: [...groups.values()] }) };
+}
+
+/** The next whole second. The steps of a group are due together. */
+export function wholeSecond(timeMs: number): number {
+  return Math.ceil(timeMs / 1000) * 1000;
+}
+
+/** All steps that will be tried again, by operation. */
+export function unpackRetries({ retries = {}, moreRetries = [] }: Packed): Map<string, StepRetry> {
+  const all = new Map(Object.entries(retries));
+  for (const { steps, ...counts } of moreRetries)
+    for (const [op, is] of Object.entries(steps)) all.set(op, { is, ...counts, error: notKept });
+  return all;
+}

@@ -1,0 +1,65 @@
+/**
+ * The runs and states that the SDK keeps for itself: which filters reach them, and which changes they refuse.
+ */
+import { limitType } from "../../protocol/frozen/limits.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
+import { messageName, prefixOf, scheduleName, typeOf } from "../../protocol/names.js";
+
+export type Change =
+  "cancel" | "terminate" | "retry" | "reset" | "settle" | "tell" | "fork" | "restart" | "pause" | "delete";
+
+interface Internal {
+  /** What such a run is, and what to do instead of a change. */
+  readonly advice: string;
+  readonly allows: readonly Change[];
+}
+
+/** A run of a schedule that waits for the earlier ones is a run of the workflow with this name. */
+export const queuedName = `${scheduleName}.queued`;
+
+const forSchedules = "Use pause, resume or remove of schedules(client) instead.";
+const forLimits = "enforces a limit. Change the limit with slct limit set, or terminate the runs that hold it.";
+
+const internals = new Map<string, Internal>([
+  // The way back to release 0.2.0 deletes the states of idle limits.
+  [limitType, { advice: forLimits, allows: ["delete"] }],
+  [scheduleName, { advice: `is a schedule. ${forSchedules}`, allows: [] }],
+  [messageName(scheduleName), { advice: `is a message that a schedule needs. ${forSchedules}`, allows: ["restart"] }],
+  // `trigger` returns the ID of such a run, so its caller steers it like the run that it stands for.
+  [
+    queuedName,
+    {
+      advice: "holds back a run of a schedule. Fork the run that it starts instead.",
+      allows: ["cancel", "terminate", "retry", "restart", "pause", "delete"],
+    },
+  ],
+]);
+
+/** Why nobody may make this change to the state `id`, and what to do instead. Undefined if the change is allowed. */
+export function objectionToChange(id: string, change: Change): string | undefined {
+  const internal = internals.get(typeOf(splitId(id).id));
+  if (internal === undefined || internal.allows.includes(change)) return undefined;
+  return `You cannot ${change} ${id}: it ${internal.advice}`;
+}
+
+export interface NameFilter {
+  readonly type?: string | undefined;
+  readonly prefix?: string | undefined;
+}
+
+/** Whether a list or an action with this filter leaves out the run `id`, because that belongs to the SDK. */
+export function isHiddenFrom(filter: NameFilter, id: string): boolean {
+  return internals.has(typeOf(splitId(id).id)) && !asksForInternal(filter);
+}
+
+/** The prefixes of the runs that this filter covers and leaves out, in the namespace of its prefix. */
+export function hiddenPrefixes(filter: NameFilter): string[] {
+  const { type, prefix = "" } = filter;
+  if (type !== undefined || asksForInternal(filter)) return [];
+  const all = Array.from(internals.keys(), (name) => namespaceOf(prefix) + prefixOf(name));
+  return all.filter((one) => one.startsWith(prefix));
+}
+
+function asksForInternal({ type = "", prefix = "" }: NameFilter): boolean {
+  return [type, prefix].some((name) => splitId(name).id.startsWith("slct."));
+}

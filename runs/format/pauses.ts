@@ -1,0 +1,87 @@
+/**
+ * The reasons with which a run is paused. Workers write them, and nodes and clients of other releases read them.
+ */
+import type { StateOut } from "../../protocol/responses.js";
+import { attemptsMade } from "./attempts.js";
+import { isDoneData } from "./format.js";
+import type { StepRetry } from "./run.js";
+import { shortened } from "./shorten.js";
+
+/** A run has this reason for the moment in which it is terminated. */
+export const terminatingReason = "it is being terminated";
+
+/** The data of a terminated run is never encoded. */
+export function isTerminated({ PausedReason, Data }: Pick<StateOut, "PausedReason" | "Data">): boolean {
+  return PausedReason === terminatingReason || (isDoneData(Data) && Data.end === "terminated");
+}
+
+/** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */
+export const bugReason = "its code threw ";
+
+/** The service has paused the state: its attempts are used up, or its callback has failed for too long. */
+export function isOutOfAttempts(pausedReason: string | undefined): boolean {
+  return pausedReason === "attempts" || pausedReason === "callback";
+}
+
+/** The state is paused, and no person has asked for that. */
+export function gaveUp(pausedReason = ""): boolean {
+  return isOutOfAttempts(pausedReason) || pausedReason.startsWith(bugReason) || exhaustedIn(pausedReason) !== undefined;
+}
+
+/** Characters of the label of a step, and of its error, in a reason. A reason has at most 1,024. */
+const partLengthMax = 300;
+
+/**
+ * The reason with which a retry policy pauses a run.
+ * @param step undefined if a codec must hide its name and its error
+ */
+export function exhaustedReason(op: string, step: StepRetry | undefined): string {
+  const text = step ? failuresText(step) : "A step has used up its attempts.";
+  // A reason takes no control character, and no half of a surrogate pair.
+  return `operation ${op} is out of attempts. ${text}`.replace(/[\s\p{Cc}\p{Cs}]+/gu, " ");
+}
+
+/** Reverse of {@link exhaustedReason}. Undefined for other reasons. */
+export function exhaustedIn(pausedReason = ""): { readonly op: string; readonly text: string } | undefined {
+  const [, op, text] = /^operation (\S+) is out of attempts\. (.*)$/.exec(pausedReason) ?? [];
+  return op === undefined || text === undefined ? undefined : { op, text };
+}
+
+/** `Step charge has failed 3 times: the bank is down` */
+export function failuresText(step: StepRetry): string {
+  const failures = attemptsMade(step);
+  const name = shortened(step.is, partLengthMax).replace(/^step/, "Step");
+  const often = failures === 1 ? "once" : `${failures} times`;
+  return `${name} has failed ${often}: ${shortened(step.error.message, partLengthMax)}`;
+}
+
+export type PauseCode = "code_changed" | "bug" | "too_large" | "refused";
+
+/** The reason with which a worker pauses a run. That of a bug stays as it is, because released clients look for it. */
+export function pauseReason(code: PauseCode, message: string): string {
+  return message.startsWith(bugReason) ? message : `${code}: ${message}`;
+}
+
+/** The reason with which a worker gives an object back, because the sender of its message has newer code. */
+export function unknownHandlerText(id: string, { version, name }: { version: string; name: string }): string {
+  return `${id} in version ${version} has no handler ${name}`;
+}
+
+export function isUnknownHandler(reason: string): boolean {
+  return / in version \S+ has no handler /.test(reason);
+}
+
+/** The message of a bug that the code of `version` has met before the move of the run to it was stored. */
+export function bugInMove(message: string, version: string): string {
+  return message.replace(bugReason, () => `${bugReason}(version ${version}) `);
+}
+
+const failedMove = new RegExp(
+  String.raw`^(?:${bugReason}\(version (\S+)\) |code_changed: the run cannot move to version (\S+): )`,
+);
+
+/** The version that has paused a run, if the run could not move to it and so still has its earlier one. */
+export function pausingVersion(pausedReason = ""): string | undefined {
+  const [, ofBug, ofChange] = failedMove.exec(pausedReason) ?? [];
+  return ofBug ?? ofChange;
+}

@@ -1,0 +1,113 @@
+/**
+ * Random numbers that a replay repeats. They follow from the seed of the process, and cannot be guessed without it.
+ *
+ * Every scope of a process has its own stream. So a replay that leaves out old iterations of a loop still gets the same
+ * numbers in the current one. The generator is ChaCha20 (RFC 8439): the seed is the key, the name of the stream is the
+ * nonce.
+ */
+import { hashOf } from "../../protocol/frozen/fingerprint.js";
+
+const rounds = 10;
+/** "expand 16-byte k", for keys of 128 bits. */
+const constants = [0x61707865, 0x3120646e, 0x79622d36, 0x6b206574];
+const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+
+export class Random {
+  readonly #state = new Uint32Array(16);
+  readonly #block = new Uint32Array(16);
+  #at = 16;
+
+  /** @param seed 32 hex digits */
+  constructor(seed: string, stream: string) {
+    const state = this.#state;
+    state.set(constants);
+    for (let i = 0; i < 4; i++) state[4 + i] = state[8 + i] = Number.parseInt(seed.slice(8 * i, 8 * i + 8), 16);
+    state.set(nonceOf(stream), 13);
+  }
+
+  /** In [0, 1), with 53 random bits. */
+  next(): number {
+    const high = this.#word() >>> 5;
+    const low = this.#word() >>> 6;
+    return (high * 0x4000000 + low) / 2 ** 53;
+  }
+
+  /** Version 4. */
+  uuid(): string {
+    const hex = this.hex();
+    const variant = ((Number.parseInt(hex.charAt(16), 16) & 3) | 8).toString(16);
+    return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20)}`;
+  }
+
+  /** 128 bits. */
+  hex(): string {
+    let text = "";
+    for (let i = 0; i < 4; i++) {
+      const word = this.#word();
+      for (let shift = 24; shift >= 0; shift -= 8) text += hexOfByte[(word >>> shift) & 255] as string;
+    }
+    return text;
+  }
+
+  #word(): number {
+    if (this.#at === 16) {
+      chacha(this.#state, this.#block);
+      this.#state[12] = (this.#state[12] as number) + 1;
+      this.#at = 0;
+    }
+    return this.#block[this.#at++] as number;
+  }
+}
+
+/**
+ * The seed of idempotency keys. A process that repeats another one has the seed of that one behind its own, so its steps
+ * have the same keys, and all else is its own.
+ */
+export function keySeed(seed: string): string {
+  return seed.slice(-32);
+}
+
+/** Names an operation that gets other IDs or keys after a retry of the process. */
+export function inRound(op: string, round = 0): string {
+  return round === 0 ? op : `${op} retry ${round}`;
+}
+
+/** The seed of the idempotency keys of the child that `op` starts. @param epoch that of its parent */
+export function childKeySeed(seed: string, op: string, epoch: number | undefined): string {
+  return new Random(keySeed(seed), `seed ${inRound(op, epoch)}`).hex();
+}
+
+/** The key of the child that the operation `op` starts, unless the code gives it an `id`. */
+export function childKey(seed: string, op: string, round: number | undefined): string {
+  return new Random(seed, `child ${inRound(op, round)}`).hex();
+}
+
+/** Writes the block of `state` into `x`. */
+function chacha(state: Uint32Array, x: Uint32Array): void {
+  x.set(state);
+  for (let round = 0; round < rounds; round++) {
+    for (let i = 0; i < 4; i++) quarter(x, i, i + 4, i + 8, i + 12);
+    for (let i = 0; i < 4; i++) quarter(x, i, ((i + 1) % 4) + 4, ((i + 2) % 4) + 8, ((i + 3) % 4) + 12);
+  }
+  for (let i = 0; i < 16; i++) x[i] = (x[i] as number) + (state[i] as number);
+}
+
+function quarter(x: Uint32Array, a: number, b: number, c: number, d: number): void {
+  mix(x, a, b, d, 16);
+  mix(x, c, d, b, 12);
+  mix(x, a, b, d, 8);
+  mix(x, c, d, b, 7);
+}
+
+/** Adds `by` to `to`, then XORs `to` into `turned` and rotates it by `bits`. */
+function mix(x: Uint32Array, to: number, by: number, turned: number, bits: number): void {
+  const sum = ((x[to] as number) + (x[by] as number)) >>> 0;
+  x[to] = sum;
+  const mixed = (x[turned] as number) ^ sum;
+  x[turned] = (mixed << bits) | (mixed >>> (32 - bits));
+}
+
+/** 96 bits of FNV-1a with three starting values. They only have to differ between streams. */
+function nonceOf(stream: string): number[] {
+  return [0x811c9dc5, 0x01234567, 0x9e3779b9].map((begin) => hashOf(stream, begin));
+}

@@ -1,0 +1,71 @@
+/**
+ * The record of the repairs of a run: who has changed it, and why.
+ *
+ * It is the value of a closed channel of the run, which each repair replaces in its own entry. In the data or the journal, a worker
+ * that holds the run would overwrite it, a reset would cut it, and a node could not add to it behind a codec.
+ */
+import type { Json } from "../../protocol/responses.js";
+import type { WrittenError } from "./run.js";
+import type { RecordOut } from "../../protocol/runs.js";
+
+/** A change that an operator has made to a run. */
+export interface Repair {
+  /** Its number in the run, from 1. */
+  readonly n: number;
+  readonly what: "retry" | "now" | "settle" | "reset" | "resume";
+  readonly t: number;
+  /** The name of the token. */
+  readonly by?: string | undefined;
+  readonly reason?: string | undefined;
+  /** The step that was settled, or to which the run went back. */
+  readonly step?: string | undefined;
+  /** The version to which a reset has moved the run. */
+  readonly version?: string | undefined;
+  /** The failure that it has removed, in short. */
+  readonly error?: WrittenError | undefined;
+}
+
+export type NewRepair = Omit<Repair, "n">;
+
+/** `notes` has the other fields, and a codec may hide them. */
+export type StoredRepair = Pick<Repair, "n" | "what" | "t"> & { readonly notes: Json };
+
+/** The value of the channel. */
+export interface RepairLog {
+  /** That of the state. The channels of an earlier run with the same ID can outlast it. */
+  readonly life: number;
+  /** The oldest first. */
+  readonly repairs: readonly StoredRepair[];
+}
+
+/** A run keeps only its last repairs. Lengths are in characters. */
+export const repairsMax = { count: 100, length: 64 * 1024, reasonLength: 1024 } as const;
+
+/** @param closedWith anybody can close a channel, so this may be any value */
+export function logIn(closedWith: unknown, life: number): RepairLog {
+  const log = (closedWith ?? {}) as Partial<RepairLog>;
+  const all: readonly StoredRepair[] = log.life === life && log.repairs instanceof Array ? log.repairs : [];
+  return { life, repairs: all.filter((one) => typeof one?.n === "number") };
+}
+
+export function withRepair(log: RepairLog, repair: Omit<StoredRepair, "n">): RepairLog {
+  const n = (log.repairs.at(-1)?.n ?? 0) + 1;
+  const repairs = [...log.repairs, { n, ...repair }].slice(-repairsMax.count);
+  while (repairs.length > 1 && JSON.stringify(repairs).length > repairsMax.length) repairs.shift();
+  return { ...log, repairs };
+}
+
+type Shown = { readonly [K in "Name" | "Step" | "CodeVersion" | "By" | "Reason"]?: RecordOut[K] | undefined };
+
+/** For a record of the kind `retry` or `repair`: `settled charge by ada: paid by phone`. */
+export function repairText({ Name, Step, CodeVersion, By, Reason }: Shown): string {
+  const deeds: Readonly<Record<string, string>> = {
+    retry: Step === undefined ? "retried" : `retried from ${Step}`,
+    now: "tried now",
+    settle: `settled ${Step}`,
+    reset: `reset to ${Step}`,
+    resume: "resumed",
+  };
+  const parts = [deeds[Name ?? "retry"] ?? Name, CodeVersion && `in version ${CodeVersion}`, By && `by ${By}`];
+  return parts.filter(Boolean).join(" ") + (Reason ? `: ${Reason}` : "");
+}

@@ -1,0 +1,104 @@
+/**
+ * The format in which large values of a run spill from its `Data` into its journal, so that a commit does not send them again.
+ *
+ * A value is the input, or what an iteration of a loop begins with. Its entries are one with all of it, and then one for each
+ * change. To everything else they look like marks that the code never asks for, also to workers of 0.2.0.
+ */
+import type { Json } from "../../protocol/responses.js";
+import type { JournalEntry, Path, RunningData } from "./run.js";
+
+/** The key of the input. The value of a loop has its operation as its key. */
+export const inputKey = "input";
+const op = "spill";
+/** A longer value is always stored whole, and no changes follow it. So it can go to the store, or be refused at once. */
+export const changedLengthMax = 3 * 1024 * 1024;
+
+/** It has the whole value, or its changes. */
+export type SpillEntry = JournalEntry & {
+  readonly of: string;
+  readonly whole?: Json;
+  readonly changes?: readonly Change[];
+};
+
+export type Change =
+  | readonly [path: Path, value: Json]
+  /** A list or a text keeps the part from `from` to `to`, and gets more. */
+  | readonly [path: Path, more: readonly Json[] | string, from: number, to: number];
+
+export function spillEntry(of: string, content: { whole: Json } | { changes: readonly Change[] }): SpillEntry {
+  return { op, is: op, did: true, of, ...content };
+}
+
+export function isSpillEntry(entry: JournalEntry): entry is SpillEntry {
+  return entry.op === op;
+}
+
+/** @param entries from the position that `RunningData.spilled` has for the key */
+export function valueIn(entries: readonly JournalEntry[], key: string): object {
+  let value: Json = null;
+  for (const entry of entries)
+    if (isSpillEntry(entry) && entry.of === key)
+      value = entry.changes ? entry.changes.reduce(changed, value) : (entry.whole ?? null);
+  return value as object;
+}
+
+/** The data with its values in their places. Their entries stay in the journal, so that positions stay the same. */
+export function withSpilledValues(stored: RunningData): RunningData {
+  const { spilled, ...data } = stored;
+  if (spilled === undefined) return stored;
+  const valueOf = (key: string) => (spilled[key] === undefined ? {} : valueIn(data.journal.slice(spilled[key]), key));
+  const loops = Object.entries(data.loops ?? {}).map(([key, frame]) => [key, { ...frame, ...valueOf(key) }] as const);
+  return {
+    ...data,
+    ...valueOf(inputKey),
+    ...(data.loops && { loops: Object.fromEntries(loops) }),
+  };
+}
+
+// ------------------------------------------------------------------------------------------------------------- changes
+
+type Members = { readonly [name: string]: Json };
+
+const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
+const isMembers = (value: Json | undefined): value is Members => typeof value === "object" && !!value && !isList(value);
+const textOf = (value: Json | undefined) => JSON.stringify(value);
+
+/**
+ * Finds members that differ, texts that have grown, and lists that have lost items at their ends and got others. It keeps the
+ * order of members, because code can see that.
+ */
+export function changesOf(before: Json, after: Json, path: Path = []): Change[] {
+  if (before === after) return [];
+  if (typeof before === "string" && typeof after === "string" && before !== "" && after.startsWith(before))
+    return [[path, after.slice(before.length), 0, before.length]];
+  if (isList(before) && isList(after)) {
+    const first = textOf(after[0]);
+    const from = Math.max(
+      0,
+      before.findIndex((item) => textOf(item) === first),
+    );
+    let kept = 0;
+    while (kept < after.length && textOf(before[from + kept]) === textOf(after[kept])) kept++;
+    return kept === before.length && kept === after.length ? [] : [[path, after.slice(kept), from, from + kept]];
+  }
+  if (!isMembers(before) || !isMembers(after)) return [[path, after]];
+  const names = Object.keys(after);
+  if (Object.keys(before).some((name, n) => names[n] !== name)) return [[path, after]];
+  return names.flatMap((name): Change[] => {
+    const [inner, value] = [[...path, name], after[name] ?? null];
+    return Object.hasOwn(before, name) ? changesOf(before[name] ?? null, value, inner) : [[inner, value]];
+  });
+}
+
+export function changed(value: Json, [path, ...change]: Change): Json {
+  const [name, ...inner] = path;
+  if (name !== undefined) {
+    const members = value as Members;
+    return { ...members, [name]: changed(members[name] ?? null, [inner, ...change] as Change) };
+  }
+  if (change.length === 1) return change[0];
+  const [more, from, to] = change;
+  return typeof more === "string"
+    ? (value as string).slice(from, to) + more
+    : [...(value as Json[]).slice(from, to), ...more];
+}

@@ -1,0 +1,174 @@
+/**
+ * A new run: its first data, and the state that holds it. The caller brings the ID (`runId` in protocol/names.ts) and a random seed,
+ * and applies codecs to the data.
+ */
+import type { Json } from "../../protocol/responses.js";
+import { isHistoryLink } from "./history.js";
+import { formatFor, withFacts } from "./format.js";
+import { replacedReason } from "../../protocol/frozen/limits.js";
+import { cancelChannel, namespaceOf, cancelSelect } from "../../protocol/frozen/names.js";
+import { endChannel, ownChannels } from "../../protocol/names.js";
+import { caseOps } from "./operation.js";
+import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "../../protocol/requests.js";
+import { startSelect } from "./run.js";
+import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
+
+export interface NewRun {
+  readonly id: string;
+  readonly data: RunningData;
+  /** Unix ms, or RFC 3339. Default: now. */
+  readonly startAt?: number | string | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly priority?: number | undefined;
+  /** The ID of a run that this one must not outlive. */
+  readonly caller?: string | undefined;
+  /** It starts when it has a place at each of these limits. */
+  readonly needs?: readonly RunNeed[] | undefined;
+}
+
+/** Without a version, the first worker takes its newest one. */
+export function firstData(
+  run: Pick<RunningData, "process" | "seed"> & { version: string | undefined; task?: true | undefined },
+  input: StoredInput,
+  raw: RunningData["raw"],
+): RunningData {
+  const { version, seed, task } = run;
+  return Object.assign(formatFor({ isUnpinned: version === undefined }), {
+    process: run.process,
+    version: version ?? "",
+    seed,
+    ...(task && { task }),
+    ...input,
+    ...(raw && { raw }),
+    turn: 0,
+    journal: [],
+  });
+}
+
+/** A person may still answer a question of the run that this start replaces, so an agent must not ask under the same ID. */
+export function withRestart(data: RunningData, ifEnded: "restart" | undefined): RunningData {
+  return ifEnded === "restart" ? { ...data, mayRepeat: true } : data;
+}
+
+/** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
+export function withTimeLimit(data: RunningData, timeoutMs: number, from: "start" | "definition"): RunningData {
+  return { ...withFacts(data, { isExtended: true }), timeoutMs, ...(from === "definition" && { timeoutFrom: from }) };
+}
+
+/**
+ * The first data of a run with a message for the inbox `Chan`, a name without its namespace. The run gets it before those in
+ * the channel. It has no time, because `p.now()` must not follow the clock of a sender.
+ */
+export function withMessage(data: RunningData, Chan: string, letter: Json): RunningData {
+  return {
+    ...data,
+    received: [{ Select: "first", Case: 0, Op: caseOps.recv, Chan, Data: letter, Ok: true, At: 0, Index: 0 }],
+  };
+}
+
+/** Characters of the headers of a run or a message, as JSON. */
+export const headersLengthMax = 8192;
+
+/** The member that holds these headers. @returns undefined if they are too long */
+export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers"> | undefined {
+  if (Object.keys(headers).length === 0) return {};
+  return JSON.stringify(headers).length <= headersLengthMax ? { headers: { ...headers } } : undefined;
+}
+
+/**
+ * The state of a new run: the body of a PUT, or an item of `Spawn`.
+ * @param Data `run.data` as it is stored
+ * @param first the select that the run waits for first, if it is not its start
+ */
+export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | null, first = startOf(run)): SpawnBody {
+  const { id, labels, priority } = run;
+  const { input } = run.data;
+  return {
+    ID: id,
+    Data,
+    Selects: [first, interruption(run)],
+    Own: [...ownChannels(id), ...(isHistoryLink(input) ? [namespaceOf(id) + input.chan] : [])],
+    ...(labels && { Labels: labels }),
+    ...(priority && { Priority: priority }),
+    ...(Callback && { Callback: withUnit(Callback) }),
+  };
+}
+
+export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: caseOps.default }] };
+
+/** The selects with which a run continues after a rewind. @param caller as in {@link NewRun} */
+export function resumingSelects(id: string, data: RunningData, caller?: string): SelectBody[] {
+  return [startNow, interruption({ id, data, caller })];
+}
+
+/** The names of the places that a run takes for its start, and a task for a further attempt. */
+export const startPlaces = "start";
+export const attemptPlaces = "attempt";
+
+/** The case in which the run `id` waits for the limits of its definition. */
+export function takeOf(id: string, needs: readonly RunNeed[], As: string): CaseBody {
+  const space = namespaceOf(id);
+  return {
+    Op: caseOps.take,
+    As,
+    Needs: needs.map(({ Limit, Key, Weight, Full, Default }) => ({ Limit: space + Limit, Key, Weight, Full, Default })),
+    Evict: { Chan: cancelChannel(id), Value: replacedReason },
+    Revocable: true,
+  };
+}
+
+export function namesIn(needs: readonly RunNeed[]): readonly string[] | undefined {
+  const names = needs.flatMap(({ names = [] }) => names);
+  return names.length > 0 ? names : undefined;
+}
+
+/** The run with a take in its start. */
+export function withNeeds<Run extends NewRun>(run: Run, needs: readonly RunNeed[] = []): Run {
+  const names = namesIn(needs);
+  return { ...run, needs, data: names ? { ...run.data, queued: { names } } : run.data };
+}
+
+/** The data of a run whose starter has no definition. Its first worker adds the options that the start lacks. */
+export function withDefaults(
+  data: RunningData,
+  given: { readonly timeout?: unknown; readonly priority?: unknown },
+): RunningData {
+  return { ...data, defaults: (["timeout", "priority"] as const).filter((option) => given[option] === undefined) };
+}
+
+export function startOf({ id, startAt, needs = [] }: Omit<NewRun, "data">): SelectBody {
+  if (needs.length > 0) return { ID: startSelect, Cases: [{ ...takeOf(id, needs, startPlaces), NotBefore: startAt }] };
+  return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: caseOps.time, At: startAt }] };
+}
+
+/** The select that interrupts a run: by its cancellation, at the end of its time, or at the end of its caller. */
+export function interruption({ id, data: { timeoutMs }, startAt, caller }: NewRun): SelectBody {
+  const Cases: CaseBody[] = [{ Op: caseOps.recv, Chan: cancelChannel(id) }];
+  if (timeoutMs !== undefined) {
+    const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
+    Cases.push({ Op: caseOps.time, ...end });
+  }
+  if (caller !== undefined) Cases.push({ Op: caseOps.recv, Chan: endChannel(caller) });
+  return { ID: cancelSelect, Cases };
+}
+
+/** The error of a run when this case of its {@link interruption} has fired. */
+export function interruptionError({ timeoutMs }: RunningData, fired: number, reason: Json = null): WrittenError {
+  const message = typeof reason === "string" ? reason : "the process was cancelled";
+  if (fired === 0) return { message, code: "cancelled", details: reason };
+  const details = { Kind: "run", Details: null };
+  return { message: `the process took longer than ${timeoutMs} ms`, code: "timeout", details, maybeDone: true };
+}
+
+function msOf(time: number | string): number {
+  if (typeof time === "number") return time;
+  // The service also takes the name of a zone in brackets, and an offset without minutes.
+  // eslint-disable-next-line no-restricted-globals -- it reads no clock
+  return Date.parse(time.replace(/^\s+|(\[.*)?\s*$/g, "").replace(/[+-]\d\d$/, "$&:00"));
+}
+
+/** Responses have the time of the retries as a bare number, which gets a warning in a request. */
+function withUnit(callback: CallbackBody): CallbackBody {
+  const time = callback.Retry?.For;
+  return typeof time === "number" ? { ...callback, Retry: { ...callback.Retry, For: `${time}ms` } } : callback;
+}

@@ -1,0 +1,38 @@
+/**
+ * The one write of a change to a run. It names the life of the state that was read, and has the caller's Request-Id.
+ *
+ * The engine looks for that ID before any condition. So a repetition gets its first answer, and changes nothing.
+ */
+import type { PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
+import { statePath } from "../../protocol/paths.js";
+import type { PatchBody } from "../../protocol/requests.js";
+import type { Request, Service } from "./service.js";
+import { unless } from "./states.js";
+
+/** A Request-Id counts for each route, but the routes for runs share those for states. */
+export function requestIdFor(route: string, requestId: string | undefined): string | undefined {
+  return requestId && longFingerprint(`${route}\n${requestId}`);
+}
+
+/** With an empty body it only makes the service remember the request. @throws `version_mismatch` */
+export function writeChange(
+  service: Service,
+  { ID, Life = 0 }: StateOut,
+  body: PatchBody,
+  headers: Pick<Request, "requestId" | "ifVersion">,
+): Promise<PutAnswerOut> {
+  return service.request({ method: "PATCH", path: statePath(ID), body: { ...body, If: { Life } }, ...headers });
+}
+
+/** Whether this answer is that of a write after `state` was read, and not a remembered one. */
+export function isAfter(answer: PutAnswerOut, { Life = answer.Life, Version }: StateOut): boolean {
+  return answer.Life === Life && answer.Version > Version;
+}
+
+/** Whether the service has accepted this request before. No state has version 0, so only a remembered answer can come. */
+export async function isRepeated(service: Service, state: StateOut, requestId: string | undefined): Promise<boolean> {
+  if (requestId === undefined || !(await service.has("atomicChanges"))) return false;
+  const asked = writeChange(service, state, {}, { requestId, ifVersion: 0 });
+  return (await asked.catch(unless("version_mismatch", "not_found"))) !== undefined;
+}

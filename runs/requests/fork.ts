@@ -1,0 +1,212 @@
+/**
+ * Makes a new run that has the beginning of another one's journal. runs/rules/rewind/fork.ts decides what it gets.
+ */
+import { endOf } from "../format/end.js";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
+import { factsOf, writeRun } from "../format/format.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
+import { typeOf } from "../../protocol/names.js";
+import { forkedData, forkWarnings, renamed } from "../rules/rewind/fork.js";
+import type { Rewind } from "../rules/rewind/rewind.js";
+import { risksOf } from "../rules/rewind/risks.js";
+import type { JournalEntry, RunningData, StoredData } from "../format/run.js";
+import { withoutMark } from "../../protocol/labels.js";
+import type { RetryOut } from "../../protocol/runs.js";
+import { firstState } from "../format/start.js";
+import type { Seen } from "../views/summary.js";
+import { requestIdFor } from "./change.js";
+import { originals, storedLength } from "./outline.js";
+import { repairOut } from "./repair.js";
+import { droppedChildren, noChildren, risksOfSpent } from "./rewind/dropped-children.js";
+import { checkLastTurn } from "./rewind/later-turns.js";
+import { planRewind, sketchRewind } from "./rewind/plan.js";
+import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
+import { checkRisks } from "./rewind/rewind.js";
+import type { Service } from "./service.js";
+import { checkId, taken } from "./start.js";
+import {
+  create,
+  checkChange,
+  checkReadable,
+  encodeLike,
+  lockState,
+  patchState,
+  seeRun,
+  unless,
+  unlock,
+  withRun,
+} from "./states.js";
+
+export interface ForkOptions {
+  /** The ID of the new run, or only its key. Default: a random key. */
+  readonly id?: string | undefined;
+  /** An operation, or the name of a step or a called run. Default: the beginning. */
+  readonly from?: string | undefined;
+  readonly version?: string | undefined;
+  readonly requestId?: string | undefined;
+  /** Accepts the risks for which the fork would be refused. */
+  readonly isForced?: boolean | undefined;
+}
+
+/** Characters of a journal that one request stores. They cannot have more JSON values than a body may have. */
+const pieceLengthMax = 96 * 1024;
+
+/**
+ * The same fork with the same ID is made once.
+ * @throws `not_found`, `encoded`, `bad_id`; `exists`; `bad_request` if the run cannot be forked there
+ */
+export async function fork(
+  service: Service,
+  id: string,
+  options: ForkOptions = {},
+): Promise<{ id: string; isCreated: boolean; warnings: readonly string[] }> {
+  const made = identityOf(service, id, options);
+  return withRun(service, id, async (seen) => {
+    const known = await earlierFork(service, seen, made);
+    if (known && !isUnfinished(known)) return { id: made.id, isCreated: false, warnings: [] };
+    const plan = await sketchRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
+    const { data } = await checkedFork(service, plan, made, options);
+    await store(service, seen, { ...made, data, exists: known !== undefined }, options);
+    return { id: made.id, isCreated: true, warnings: forkWarnings(plan, made.id) };
+  });
+}
+
+/** Tells what {@link fork} would repeat, and writes nothing. The steps have the ID of the original. @throws as {@link fork} */
+export async function previewFork(service: Service, id: string, options: ForkOptions): Promise<RetryOut> {
+  const made = identityOf(service, id, options);
+  const preview = async (seen: Seen) => {
+    const known = await earlierFork(service, seen, made);
+    if (known && !isUnfinished(known)) return {};
+    const plan = await planRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
+    return effectsOf((await checkedFork(service, plan, made, options)).report);
+  };
+  // The lease tells of the steps that run.
+  return repairOut(made.id, { isDryRun: true }, await withRun(service, id, preview, { holder: true }));
+}
+
+interface Identity {
+  /** With its namespace. */
+  readonly id: string;
+  /** See {@link RunningData.request}. */
+  readonly request: string;
+}
+
+function identityOf(service: Service, id: string, { from, version, requestId, ...given }: ForkOptions): Identity {
+  checkChange(service, id, "fork");
+  const key = given.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
+  const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
+  return { id: newId, request: longFingerprint(JSON.stringify([id, from, version])) };
+}
+
+/** The run that an earlier try of this request has made. */
+async function earlierFork(service: Service, seen: Seen, { id, request }: Identity): Promise<Seen | undefined> {
+  const { ID } = seen.state;
+  checkReadable(service, seen);
+  checkId(service, id);
+  if (typeOf(id) !== typeOf(ID)) throw service.error("bad_id", `The ID of a fork of ${ID} begins with ${typeOf(ID)}/.`);
+  const known = await seeRun(service, id).catch(unless("not_found"));
+  if (known && (known.run ?? known.done)?.request !== request) throw taken(service, id, "is not this fork");
+  return known;
+}
+
+function journalOf(service: Service, { state, run }: Seen): StoredData {
+  if (run) return run;
+  throw service.error("bad_request", `${state.ID} has kept no journal to fork: start it again.`);
+}
+
+/** The children and the values of the dropped part belong to the original, and stay as they are. @throws `bad_request` */
+async function checkedFork(
+  service: Service,
+  plan: Rewind,
+  { id, request }: Identity,
+  options: ForkOptions,
+): Promise<{ readonly data: RunningData; readonly report: Report }> {
+  await checkLastTurn(service, plan.seen);
+  const data = forkedData(plan, {
+    id: id.slice(plan.seen.space.length),
+    version: options.version,
+    request,
+    nowMs: service.nowMs(),
+    random: service.newSeed(),
+    hasDefinitions: await service.has("takes"),
+  });
+  if (typeof data === "string") throw service.error("bad_request", data);
+  const report = newReport();
+  checkRisks(service, [...risksOf(plan), ...(await risksOfSpent(service, plan))], options, report);
+  for (const warning of forkWarnings(plan, id)) warn(report, warning);
+  const { named, inTheWay } = await droppedChildren(service, plan);
+  const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
+  addRun(report, plan, { resumed: new Map(), dropped, deleted: [], values: undefined });
+  return { data: { ...data, ...(data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } }) }, report };
+}
+
+async function store(
+  service: Service,
+  seen: Seen,
+  { id, request, data, exists }: Identity & { readonly data: RunningData; readonly exists: boolean },
+  { requestId }: ForkOptions,
+): Promise<void> {
+  const { state, space } = seen;
+  const createId = requestIdFor(`fork ${request}`, requestId);
+  const labels = withoutMark(state.Labels);
+  const own = { id, data, labels: Object.keys(labels).length > 0 ? labels : undefined, priority: state.Priority };
+  const {
+    ID,
+    Selects = [],
+    ...content
+  } = firstState(own, await encodeLike(service, state, writeRun(data)), state.Callback);
+  if (!factsOf(data).isApart) {
+    if (!(await create(service, ID, { ...content, Selects }, createId))) throw taken(service, ID, "is not this fork");
+    return;
+  }
+  if (!exists) await create(service, ID, { Data: endOf(data, unfinished), Failed: true }, createId);
+  const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, id.slice(space.length)));
+  await patchState(service, ID, { ...content, Lock, Add: Selects });
+}
+
+/** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */
+const unfinished = {
+  result: { error: { message: "the fork is not complete: repeat the request", code: "unfinished_fork" } },
+  status: "failed",
+} as const;
+
+function isUnfinished({ done }: Seen): boolean {
+  return done !== undefined && "error" in done.result && done.result.error.code === unfinished.result.error.code;
+}
+
+async function* copiesOf(
+  service: Service,
+  { state, ownId }: Seen,
+  outline: readonly JournalEntry[],
+  newId: string,
+): AsyncGenerator<object> {
+  for await (const entry of originals(service, state, outline))
+    yield encodeLike(service, state, renamed(entry, ownId, newId));
+}
+
+/** @returns the lock of the run */
+async function storeJournal(service: Service, id: string, entries: AsyncIterable<object>): Promise<string> {
+  const { Lock } = await lockState(service, id, {});
+  const piece: object[] = [];
+  let [Keep, length] = [0, 0];
+  const store = async () => {
+    const Add = piece.splice(0);
+    await patchState(service, id, { Lock, Hold: true, Journal: { Keep, Add } });
+    [Keep, length] = [Keep + Add.length, 0];
+  };
+  try {
+    for await (const entry of entries) {
+      const added = JSON.stringify(entry).length;
+      if (length + added > pieceLengthMax && piece.length > 0) await store();
+      piece.push(entry);
+      length += added;
+    }
+    await store();
+  } catch (error) {
+    // If the original has changed meanwhile, the fork begins again and needs the lock.
+    unless("version_mismatch")(error);
+    await unlock(service, id, Lock);
+    throw error;
+  }
+  return Lock;
+}

@@ -1,0 +1,90 @@
+/**
+ * Finds what a page of a timeline must know of the other pages. The index is kept between requests, so all pages together read
+ * the journal at most twice.
+ */
+import { callsIn, callsMax, indexCalls, newCallIndex } from "../views/calls.js";
+import { pageMax } from "../../protocol/paths.js";
+import { recordsOf } from "../views/records.js";
+import type { JournalEntry } from "../format/run.js";
+import type { Seen } from "../views/summary.js";
+import { interruptedOps, openWaits, type JournalIndex } from "../views/timeline.js";
+import type { GrowingIndex, JournalIndexes, Range, Service } from "./service.js";
+import { journalPage } from "./states.js";
+
+/** Of the indexes that are kept. */
+const keptMax = { indexes: 100, calls: 2 * callsMax } as const;
+/** Memory of a call in an index. */
+const callBytes = 300;
+
+export interface JournalPage extends Range {
+  readonly entries: readonly JournalEntry[];
+  readonly isLast: boolean;
+}
+
+/** Undefined if the page needs none. */
+export async function indexFor(service: Service, seen: Seen, page: JournalPage): Promise<JournalIndex | undefined> {
+  const { from, to, entries, isLast } = page;
+  const { state, run } = seen;
+  const { ID, CreatedAt, JournalID, JournalLength = 0 } = state;
+  const drafts = entries.flatMap((entry) => recordsOf(entry, seen));
+  const awaitedNow = new Set(openWaits(seen).flatMap(({ Kind, Child }) => (Kind === "call" ? Child : [])));
+  const interrupted = interruptedOps(seen);
+  const spawns = drafts.filter(({ Kind, Child }) => Kind === "spawn" && Child !== undefined);
+  const isNeeded =
+    spawns.length > 0 ||
+    drafts.some(({ Kind }) => Kind === "call") ||
+    (isLast && awaitedNow.size + interrupted.length > 0);
+  if (!isNeeded || (from === 0 && isLast)) return undefined;
+
+  const key = JSON.stringify([ID, CreatedAt, JournalID, interrupted]);
+  // An index grows in one request at a time.
+  const index = service.indexes.get(key) ?? newIndex();
+  service.indexes.delete(key);
+  const add = (more: readonly JournalEntry[]) => {
+    indexCalls(
+      index.calls,
+      more.flatMap((entry) => recordsOf(entry, seen)),
+    );
+    for (const { op } of more) if (interrupted.includes(op)) index.repeated.add(op);
+    index.length += more.length;
+  };
+  // Such a journal is short, and changes under the same key.
+  if (run?.journal) {
+    add(run.journal);
+    return index;
+  }
+  const lacksWait = () => spawns.some(({ Op, Child }) => index.calls.open.get(Child)?.Op === Op);
+  while (index.length < JournalLength && (index.length < to || lacksWait())) {
+    const limit = Math.min(pageMax, JournalLength - index.length);
+    const more = await journalPage(service, ID, { from: index.length, limit });
+    // A loop has dropped entries since the state was read.
+    if (more.JournalID !== JournalID) return index;
+    add(more.entries);
+    await service.reserve?.(ID, callsIn(index.calls) * callBytes);
+  }
+  keep(service.indexes, key, index);
+  return index;
+}
+
+/** The caller adds the ranges that it finds. */
+export function foldedRanges({ indexes }: Service, { state, run }: Seen): Range[] {
+  const key = JSON.stringify([state.ID, state.CreatedAt, state.JournalID, "maps", Object.keys(run?.maps ?? {})]);
+  const index = indexes.get(key) ?? newIndex();
+  indexes.delete(key);
+  keep(indexes, key, index);
+  return index.folded;
+}
+
+function newIndex(): GrowingIndex {
+  return { calls: newCallIndex(), repeated: new Set<string>(), folded: [], length: 0 };
+}
+
+function keep(indexes: JournalIndexes, key: string, index: GrowingIndex): void {
+  indexes.set(key, index);
+  let calls = [...indexes.values()].reduce((sum, one) => sum + callsIn(one.calls), 0);
+  for (const [oldest, one] of indexes) {
+    if (indexes.size <= keptMax.indexes && calls <= keptMax.calls) return;
+    indexes.delete(oldest);
+    calls -= callsIn(one.calls);
+  }
+}

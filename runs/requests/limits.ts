@@ -1,0 +1,254 @@
+/**
+ * Reads and changes the rules of limits.
+ */
+import type { StateOut } from "../../protocol/responses.js";
+import {
+  boundText,
+  keyPart,
+  ruleId,
+  rulePrefix,
+  type Bound,
+  type LimitKind,
+  type LimitName,
+} from "../../protocol/frozen/limits.js";
+import { boundOf, keysMax, parseBound, ruleChannel, ruleIn } from "../../protocol/limits.js";
+import type { DeclaredRule, LimitOut, Rule } from "../../protocol/limits.js";
+import {
+  definitionPrefix,
+  definitionsIn,
+  isOwnLimit,
+  limitsIn,
+  type DefinitionOut,
+} from "../../protocol/definitions.js";
+import { writtenPart } from "../../protocol/names.js";
+import { nearest } from "../../protocol/near.js";
+import { statePath } from "../../protocol/paths.js";
+import type { Service } from "./service.js";
+import { create, get, listData, lockState, looksMax, patchState, unless } from "./states.js";
+
+/** Names of limits that an error offers. */
+const offeredMax = 20;
+
+/** @param space a namespace with its colon, or nothing. A client adds its own */
+export async function listRules(service: Service, space = ""): Promise<Rule[]> {
+  return (await listData(service, space + rulePrefix)).flatMap((data) => ruleIn(data) ?? []);
+}
+
+export function limitOut(rule: Rule): LimitOut {
+  const { name, kind, isKeyed, declared, set } = rule;
+  const Keys = ownKeys(rule).map(([Key, bound]) => ({ Key, Value: boundText(bound) }));
+  const values = { Value: boundText(set ?? declared), Declared: boundText(declared) };
+  return { Name: name, Kind: kind, Keyed: isKeyed, ...values, Keys };
+}
+
+/** A changed value replaces what an operator has set for all keys, unless the operator has stopped the limit. @throws `busy` */
+export async function declareRule(
+  service: Service,
+  space: string,
+  limit: LimitName & { readonly bound: Bound },
+): Promise<void> {
+  const { kind, name, isShared, isKeyed, bound: declared } = limit;
+  const [id, defined] = [space + ruleId(limit), boundText(declared)];
+  const next = (rule: Rule): Rule => {
+    const isKept = boundText(rule.declared) === defined || rule.set?.count === 0;
+    return rule.defined === defined ? rule : { ...rule, declared, defined, set: isKept ? rule.set : undefined };
+  };
+  if (await changeRule(service, id, next).catch(unless("not_found"))) return;
+  const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared, defined };
+  if (!(await create(service, id, { Data, Selects: ruleSelects }))) await changeRule(service, id, next);
+}
+
+/** Declares limits without a definition, as a worker of 0.3.0 does. Other limits of the `owners` are lifted. @throws `busy` */
+export async function declareLimits(
+  service: Service,
+  limits: readonly (LimitName & { readonly bound: Bound })[],
+  owners: readonly string[],
+): Promise<DeclaredRule[]> {
+  const earlier = (await listRules(service)).filter((rule) => owners.some((owner) => isOwnLimit(rule, owner)));
+  const all = [...earlier.map((rule) => ({ ...rule, bound: { count: null } })), ...limits];
+  const rules: DeclaredRule[] = [];
+  for (const [id, limit] of new Map(all.map((one) => [ruleId(one), one]))) {
+    const { kind, name, isShared, isKeyed, bound: declared } = limit;
+    const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared };
+    const isNew = await create(service, id, { Data, Selects: ruleSelects });
+    const next = (rule: Rule): Rule =>
+      rule.defined !== undefined || boundText(rule.declared) === boundText(declared)
+        ? rule
+        : { ...rule, declared, set: undefined };
+    rules.push({ rule: await changeRule(service, id, next), isNew });
+  }
+  return rules;
+}
+
+/** No definition has the limit any longer. It keeps its value, and workers of 0.3.0 can declare it again. */
+export async function releaseRule(service: Service, space: string, limit: LimitName): Promise<void> {
+  await changeRule(service, space + ruleId(limit), (rule) => ({ ...rule, defined: undefined }));
+}
+
+/** The retention time deletes no state that waits. */
+const ruleSelects = [{ ID: "rule" }];
+
+/** The engine derives its limit from the data: select/earlier/gates/translation.ts. */
+async function changeRule(service: Service, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
+  for (let looks = 0; looks < looksMax; looks++) {
+    const state = await get<StateOut>(service, statePath(id));
+    const rule = state.Data as unknown as Rule;
+    const next = change(rule);
+    if (next === rule) return rule;
+    const loweredAt = isLowered(rule, next) && { loweredAt: Math.floor(service.nowMs()) };
+    const Data = { ...next, number: rule.number + 1, ...loweredAt };
+    const store = (await service.has("atomicChanges")) ? storeByForce : storeForGates;
+    if (await store(service, state, Data).catch(unless("version_mismatch", "lock_error"))) return Data;
+  }
+  throw service.error("busy", `${id} changes all the time.`);
+}
+
+function storeByForce(service: Service, { ID, Version }: StateOut, Data: Rule): Promise<unknown> {
+  const body = { Force: true, Data, Add: ruleSelects };
+  return service.request({ method: "PATCH", path: statePath(ID), body, ifVersion: Version });
+}
+
+/** Up to cluster version 2. It closes the channel at which all gates of the limit wait. */
+async function storeForGates(service: Service, { ID, Version, Status }: StateOut, Data: Rule): Promise<unknown> {
+  if (Status === "running") return void (await get(service, statePath(ID), { after: Version, wait: 2 }));
+  const { Lock } = await lockState(service, ID, { ifVersion: Version });
+  return patchState(service, ID, { Lock, Data, Close: [{ Chan: ruleChannel(ID, Data.number), Value: Data }] });
+}
+
+function isLowered(before: Rule, after: Rule): boolean {
+  const keys = [...(before.keys ?? []), ...(after.keys ?? [])].map(([key]) => keyPart(key));
+  return [undefined, ...keys].some((key) => {
+    const [old, now] = [boundOf(before, key), boundOf(after, key)];
+    return (now.count ?? Infinity) < (old.count ?? Infinity) || (now.periodMs ?? 0) > (old.periodMs ?? 0);
+  });
+}
+
+export interface LimitChange {
+  /** Null: that of the definition. */
+  readonly values: { readonly [Kind in LimitKind]?: number | string | null | undefined };
+  /** Only for this key. */
+  readonly key?: string | undefined;
+  /** Of two limits with this name, the one that counts for each key. */
+  readonly isKeyed?: boolean | undefined;
+  /** Runs may pass again, although a step has held the queue. */
+  readonly endsHold?: boolean | undefined;
+}
+
+/**
+ * Checks all values before it changes one.
+ * @param all the stored rules
+ * @throws `bad_request`, `not_found`, `too_many`, `busy`
+ */
+export async function setLimit(
+  service: Service,
+  all: readonly Rule[],
+  name: string,
+  change: LimitChange,
+): Promise<LimitOut[]> {
+  const { values, key, endsHold } = change;
+  const isWhole = key === undefined && change.isKeyed === undefined;
+  const definitions = isWhole ? (await listData(service, definitionPrefix)).flatMap(definitionsIn) : [];
+  const changes = Object.entries(values).flatMap(([kind, value]) => {
+    if (value === undefined) return [];
+    const bound = value === null ? undefined : boundIn(service, kind as LimitKind, value);
+    const rules = find(service, all, { name, kind, isKeyed: key === undefined ? change.isKeyed : true });
+    for (const rule of bound ? rules : []) check(service, rule, key);
+    const stopped = isWhole ? otherVersions(all, rules, definitions) : [];
+    const along = bound?.count === 0 ? stopped : stopped.filter(({ set }) => set?.count === 0);
+    return [
+      ...rules.map((rule) => ({ id: ruleId(rule), bound })),
+      ...along.map((rule) => ({ id: ruleId(rule), bound: bound?.count === 0 ? bound : undefined })),
+    ];
+  });
+  if (changes.length === 0 && !endsHold) throw service.error("bad_request", "Give a concurrency or a rate.");
+  const held = endsHold ? await endHolds(service, all, name, key) : [];
+  const changed: LimitOut[] = [];
+  for (const { id, bound } of changes)
+    changed.push(limitOut(await changeRule(service, id, (rule) => withBound(rule, bound, key))));
+  return changes.length > 0 ? changed : held.map(limitOut);
+}
+
+/** The same limit in other deployments, where it has got a key or has lost it. A stop and its end apply to these too. */
+function otherVersions(all: readonly Rule[], found: readonly Rule[], definitions: readonly DefinitionOut[]): Rule[] {
+  const lists = definitions.map((one) => limitsIn(one).map(ruleId));
+  const isOther = (rule: Rule, own: Rule) =>
+    ruleId(rule) === ruleId({ ...own, isKeyed: !own.isKeyed }) &&
+    !rule.isShared &&
+    !lists.some((ids) => ids.includes(ruleId(rule)) && ids.includes(ruleId(own)));
+  // Workers of 0.3.0 store no definitions, so nothing tells whether they have both limits.
+  return all.filter((rule) => rule.defined && !found.includes(rule) && found.some((own) => isOther(rule, own)));
+}
+
+async function endHolds(service: Service, all: readonly Rule[], name: string, key: string | undefined) {
+  const rules = all.filter((rule) => rule.name === name && (key === undefined || rule.isKeyed));
+  if (rules.length === 0)
+    throw service.error(
+      "not_found",
+      `There is no limit ${JSON.stringify(name)}${key === undefined ? "" : " with keys"}.`,
+    );
+  const Key = key === undefined ? undefined : keyPart(key);
+  for (const Limit of rules.map(ruleId))
+    await patchState(service, Limit, { Amend: true, Rest: [{ Limit, Key, For: null }] });
+  return rules;
+}
+
+function withBound(rule: Rule, bound: Bound | undefined, key: string | undefined): Rule {
+  if (key === undefined) return { ...rule, set: bound };
+  const written = writtenPart(
+    key,
+    (rule.keys ?? []).map(([one]) => one),
+  );
+  return { ...rule, keys: bound ? [...otherKeys(rule, key), [written, bound]] : otherKeys(rule, key) };
+}
+
+/** A key and its fingerprint are the same key. Clients of 0.3.0 can store a value for both, and then the first one counts. */
+function ownKeys({ keys = [] }: Rule): NonNullable<Rule["keys"]> {
+  const [texts, parts] = [keys.map(([key]) => key), keys.map(([key]) => keyPart(key))];
+  return keys.flatMap(([key, bound], at) =>
+    parts.indexOf(keyPart(key)) < at ? [] : [[writtenPart(key, texts), bound] as const],
+  );
+}
+
+function otherKeys(rule: Rule, key: string): NonNullable<Rule["keys"]> {
+  return ownKeys(rule).filter(([one]) => keyPart(one) !== keyPart(key));
+}
+
+function boundIn(service: Service, kind: LimitKind, value: number | string): Bound {
+  const bound = parseBound(kind, value);
+  if (bound) return bound;
+  const example = kind === "rate" ? `a rate, such as "2/s", "100/15m"` : "a whole number from 0 on";
+  throw service.error("bad_request", `${JSON.stringify(value)} is not ${example} or "none".`);
+}
+
+/** A workflow and a shared limit can have the same name. */
+function find(
+  service: Service,
+  all: readonly Rule[],
+  { name, kind, isKeyed }: { name: string; kind: string; isKeyed: boolean | undefined },
+): Rule[] {
+  const named = all.filter((rule) => rule.name === name);
+  const ofKind = named.filter((rule) => rule.kind === kind);
+  const wanted = isKeyed ?? ofKind.every((rule) => rule.isKeyed || rule.declared.count === null);
+  const exact = ofKind.filter((rule) => rule.isKeyed === wanted);
+  const found = exact.length > 0 || isKeyed !== undefined ? exact : ofKind;
+  if (found.length > 0) return found;
+  const text = JSON.stringify(name);
+  const sort = ofKind.length === 0 ? "" : wanted ? " for each key" : " for all keys";
+  if (named.length > 0) throw service.error("not_found", `${text} has no ${kind} limit${sort}.`);
+  const names = [...new Set(all.map((rule) => rule.name))];
+  const near = nearest(name, names);
+  const offer = near
+    ? `Did you mean ${JSON.stringify(near)}?`
+    : `There are: ${names.slice(0, offeredMax).join(", ") || "none"}.`;
+  throw service.error("not_found", `No worker has declared a limit ${text}. ${offer}`);
+}
+
+function check(service: Service, rule: Rule, key: string | undefined): void {
+  const { name, kind, declared } = rule;
+  if (declared.count === null) {
+    const advice = rule.set?.count === 0 ? "Reset it to end its stop" : "Deploy one first";
+    throw service.error("bad_request", `The workers of ${name} have no ${kind} limit. ${advice}.`);
+  }
+  if (key !== undefined && otherKeys(rule, key).length >= keysMax)
+    throw service.error("too_many", `At most ${keysMax} keys of a limit have a value of their own. Reset one first.`);
+}

@@ -1,0 +1,219 @@
+/**
+ * Lists and counts runs.
+ *
+ * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
+ * of each state decides.
+ */
+import { pausingVersion } from "../format/pauses.js";
+import type { CountsOut, StateOut, StatesOut, Status } from "../../protocol/responses.js";
+import { hiddenPrefixes, isHiddenFrom } from "../format/internal.js";
+import { prefixOf } from "../../protocol/names.js";
+import { markLabel, markValues, type Mark } from "../../protocol/labels.js";
+import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
+import { isEnd, isOwing, see, summaryOf, type Seen } from "../views/summary.js";
+import { nameLimit } from "./place.js";
+import type { Service } from "./service.js";
+import { apart, checkReadable, get, seeState, workersOf } from "./states.js";
+
+/** As the query of `GET /state`. */
+export interface RunQuery {
+  readonly status?: RunStatusFilter | undefined;
+  readonly prefix?: string | undefined;
+  readonly type?: string | undefined;
+  /** Only the data of a run has it, so the search reads all runs that pass the other filters. */
+  readonly codeVersion?: string | undefined;
+  /** Each as `name=value`. */
+  readonly label?: readonly string[] | undefined;
+  readonly since?: string | number | undefined;
+  readonly before?: string | number | undefined;
+  readonly chan?: string | undefined;
+  readonly order?: string | undefined;
+  readonly counts?: boolean | undefined;
+  readonly cursor?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+const limitDefault = 100;
+/** Pages of states that one page of runs reads, if many of them are not wanted. */
+const readsMax = 10;
+/** A count reads its states if there are fewer than this. */
+const exactCountMax = 500;
+/** A count by version reads at most so many such pages. */
+const countedPagesMax = 20;
+/** Begins a cursor among the cancelled or terminated runs that owe a compensation. No cursor of states has a colon. */
+const amongOwed = "owed:";
+/** The cursor behind the last of them. */
+const atStart = "start:";
+
+export async function listRuns(service: Service, query: RunQuery): Promise<RunsOut> {
+  const { runs, cursor } = await findRuns(service, query);
+  const isDue = runs.some(({ status }) => status === "pending" || status === "running");
+  const workers = isDue
+    ? await workersOf(service, query.type ? prefixOf(query.type) : (query.prefix ?? ""))
+    : undefined;
+  const Runs = runs.map((seen) => {
+    const Limit = nameLimit(service, seen);
+    return { ...summaryOf(seen, workers), ...(Limit && { Limit }) };
+  });
+  return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
+}
+
+interface Page {
+  readonly runs: Seen[];
+  readonly cursor: string | null;
+}
+
+/** A cancelled or terminated run that owes a compensation has the label for that. These come first in their list. */
+export async function findRuns(service: Service, query: RunQuery): Promise<Page> {
+  const { status, cursor = amongOwed, limit = limitDefault } = query;
+  const mayOwe = status === "cancelled" || status === "terminated";
+  if (!mayOwe || !cursor.startsWith(amongOwed)) return findAmong(service, statesOf(query), query);
+  const owed = await findAmong(service, doneAndOwing(query), {
+    ...query,
+    limit,
+    cursor: cursor.slice(amongOwed.length) || undefined,
+  });
+  if (owed.cursor !== null) return { runs: owed.runs, cursor: amongOwed + owed.cursor };
+  if (owed.runs.length === limit) return { runs: owed.runs, cursor: atStart };
+  const others = await findAmong(service, statesOf(query), {
+    ...query,
+    cursor: undefined,
+    limit: limit - owed.runs.length,
+  });
+  return { runs: [...owed.runs, ...others.runs], cursor: others.cursor };
+}
+
+function doneAndOwing(query: RunQuery): object {
+  return { ...statesOf({ ...query, status: "owed" }), status: "done" };
+}
+
+async function findAmong(service: Service, states: object, query: RunQuery): Promise<Page> {
+  const { status, limit = limitDefault } = query;
+  const runs: Seen[] = [];
+  for (let reads = 1, cursor = query.cursor === atStart ? undefined : query.cursor; ; reads++) {
+    const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
+    const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
+    for (const state of States) {
+      const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(service, state);
+      if (seen && hasStatus(seen, status) && hasVersion(service, seen, query)) runs.push(seen);
+    }
+    // A page of states also ends at a size, and after a long search.
+    if (Cursor === null || runs.length >= limit || States.length < asked.limit || reads === readsMax)
+      return { runs, cursor: Cursor };
+    cursor = Cursor;
+  }
+}
+
+/** The query for the states among which these runs are. */
+function statesOf({ status, label = [], ...others }: RunQuery) {
+  const mark = markValues.find((one) => one === status);
+  const isDone = mark !== undefined || status === "completed";
+  const own = status === "retrying" || status === "owed" ? undefined : isDone ? "done" : status;
+  return { ...others, codeVersion: undefined, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
+}
+
+function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
+  if (status === "open") return !isEnd(seen.status);
+  if (status === "owed") return isOwing(seen);
+  if (status !== "retrying") return status === undefined || status === seen.status;
+  return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
+}
+
+/** @throws `encoded`: to leave such a run out would say that its version is not in use */
+function hasVersion(service: Service, seen: Seen, { codeVersion }: RunQuery): boolean {
+  if (codeVersion === undefined) return true;
+  const version = (seen.run ?? seen.done)?.version;
+  if (!version) checkReadable(service, seen);
+  return version === codeVersion || pausingVersion(seen.state.PausedReason) === codeVersion;
+}
+
+type Counted = Pick<RunsOut, "Counts" | "Complete">;
+
+/** The index does not know versions. Open runs come first: their numbers matter most if the limit ends the count. */
+async function countByVersion(service: Service, query: RunQuery): Promise<Counted> {
+  const names = [...runStatuses, "retrying", "owed"] as const;
+  const counts = Object.fromEntries(names.map((name) => [name, 0])) as Record<(typeof names)[number], number>;
+  const states = { ...statesOf({ ...query, status: undefined }), counts: undefined, limit: exactCountMax };
+  const countPage = async (own: Service, page: { status: string; cursor: string | undefined }) => {
+    const { States, Cursor } = await get<StatesOut>(own, "/state", { ...states, ...page });
+    for (const state of States) {
+      const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(own, state);
+      if (seen && hasVersion(own, seen, query)) for (const name of names) counts[name] += Number(hasStatus(seen, name));
+    }
+    return Cursor ?? undefined;
+  };
+  const left = ["open", "failed", "done"];
+  for (let pages = 0, cursor: string | undefined; left[0] !== undefined && pages < countedPagesMax; pages++) {
+    const page = { status: left[0], cursor };
+    cursor = await apart(service, (own) => countPage(own, page));
+    if (cursor === undefined) left.shift();
+  }
+  const { owed, ...others } = counts;
+  return { Counts: owed > 0 ? counts : others, Complete: left.length === 0 };
+}
+
+/** Counts the runs of a query by the status of their states: all of them, or those with a mark. */
+type Counter = (mark?: Mark) => Promise<CountsOut>;
+
+function countStates(service: Service, query: RunQuery, mark?: Mark): Promise<CountsOut> {
+  const states = statesOf({ ...query, status: mark });
+  return get(service, "/state", { ...states, status: undefined, cursor: undefined, limit: 1, data: false });
+}
+
+/** Only its data tells whether a state is a run. Undefined if the states do not fit into one page. */
+async function exactCounter(service: Service, query: RunQuery, total: CountsOut): Promise<Counter | undefined> {
+  if (Object.values(total.Counts).reduce((sum, count) => sum + count) >= exactCountMax) return undefined;
+  const asked = { ...query, status: undefined, counts: undefined, cursor: undefined, limit: exactCountMax };
+  const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
+  if (Cursor !== null) return undefined;
+  const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && see(state));
+  // A worker of 0.2.0 gives a cancelled run no mark.
+  const markOf = (state: StateOut) => state.Labels?.[markLabel] ?? see(state)?.status;
+  return (mark) => {
+    const Counts = { ...total.Counts };
+    const marked = runs.filter((state) => mark === undefined || markOf(state) === mark);
+    for (const status of Object.keys(Counts) as Status[])
+      Counts[status] = marked.filter(({ Status }) => Status === status).length;
+    return Promise.resolve({ Counts, Complete: true });
+  };
+}
+
+/** The index counts states, also those that are no runs. Those of the SDK are taken off, in the namespace of the query. */
+async function indexCounter(service: Service, query: RunQuery, total: CountsOut): Promise<Counter> {
+  const internal = await Promise.all(
+    hiddenPrefixes(query).map(async (prefix) => ({ prefix, all: await countStates(service, { ...query, prefix }) })),
+  );
+  const inUse = internal.filter(({ all }) => Object.values(all.Counts).some((count) => count > 0));
+  return async (mark) => {
+    const { Counts, Complete } = mark === undefined ? total : await countStates(service, query, mark);
+    const left = { ...Counts };
+    for (const { prefix, all } of inUse) {
+      const hidden = mark === undefined ? all : await countStates(service, { ...query, prefix }, mark);
+      for (const status of Object.keys(left) as Status[])
+        left[status] = Math.max(0, left[status] - hidden.Counts[status]);
+    }
+    return { Counts: left, Complete };
+  };
+}
+
+async function countRuns(service: Service, query: RunQuery): Promise<Counted> {
+  if (query.codeVersion !== undefined) return countByVersion(service, query);
+  const total = await countStates(service, query);
+  const count = (await exactCounter(service, query, total)) ?? (await indexCounter(service, query, total));
+  const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);
+  const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
+  const owing = all[4].Counts.done > 0 ? await terminatedAndOwing(service, query) : { runs: [], cursor: null };
+  const cancelled = all[2].Counts.done + Math.max(0, all[4].Counts.done - owing.runs.length);
+  const terminated = all[3].Counts.done + owing.runs.length;
+  const owed = all[4].Counts.done + all[4].Counts.failed;
+  const retrying = marked.waiting + marked.pending + marked.running + marked.paused;
+  const Counts = { ...others, completed: Math.max(0, done - cancelled - terminated), cancelled, terminated, retrying };
+  const isComplete = owing.cursor === null && all.every(({ Complete }) => Complete);
+  return { Counts: { ...Counts, ...(owed > 0 && { owed }) }, Complete: isComplete };
+}
+
+/** Their label does not tell them from cancelled runs that owe, so a count reads them. */
+function terminatedAndOwing(service: Service, query: RunQuery): Promise<Page> {
+  const all = { ...query, status: "terminated", cursor: undefined, limit: exactCountMax } as const;
+  return findAmong(service, doneAndOwing(query), all);
+}

@@ -1,0 +1,217 @@
+/**
+ * Reads a journal of any size for a retry or a fork. They decide on its outline, and read again only what they must write.
+ *
+ * An outline is a shorter journal on which runs/rules/rewind/rollback.ts makes the same decision. An entry with a `stretch` has lost its
+ * values, and also stands for the plain entries that follow it: results of steps, and further results of the same select.
+ * A retry or a fork keeps or drops a stretch as a whole.
+ */
+import type { StateOut } from "../../protocol/responses.js";
+import { errorOf, factsOf, readRun, readAs, isOperation, kindMembers } from "../format/format.js";
+import { labelOf } from "../format/operation.js";
+import { marks, type JournalEntry, type RunningData, type StoredData } from "../format/run.js";
+import { shortError } from "../format/shorten.js";
+import { isSpillEntry } from "../format/spill.js";
+import type { Service } from "./service.js";
+import { journalPages, storedEntries } from "./states.js";
+
+/** Positions in the stored journal. */
+interface Stretch {
+  readonly from: number;
+  count: number;
+  /** A step follows its first entry. */
+  hidesStep: boolean;
+}
+
+type Outlined = JournalEntry & { readonly stretch?: Stretch };
+
+/** What must have an entry of its own. */
+export interface Focus {
+  /** An operation, or the name of a step. */
+  readonly from?: string | undefined;
+  /** The steps from this position of the stored journal on, up to {@link stepsMax}. */
+  readonly stepsFrom?: number;
+  readonly ops?: ReadonlySet<string>;
+}
+
+/** Characters at the beginning of a journal that stay as they are. So most journals are read only once. */
+const wholeLengthMax = 1024 * 1024;
+/** More steps than a retry lists, or can declare void in one request. */
+const stepsMax = 50_000;
+/** Names of steps among which an error looks for the one that was meant. */
+const namesMax = 1000;
+/** Memory for an entry besides its text, with what a plan makes of it. */
+const entryBytes = 200;
+
+/**
+ * The data with its large values and the outline of its journal. Call {@link dropOutline} when it is no longer needed.
+ * @throws `version_mismatch` if entries were dropped since the state was read; `too_large` if a node has no memory for it
+ */
+export async function readOutline(
+  service: Service,
+  state: StateOut,
+  data: StoredData,
+  focus: Focus,
+): Promise<RunningData> {
+  const dataBytes = service.reserve ? 2 * JSON.stringify(data).length : 0;
+  await service.reserve?.(state.ID, dataBytes);
+  if (!factsOf(data).isApart) return readRun(data);
+  const outline = new Outline(data, focus);
+  for await (const entries of journalPages(service, state)) {
+    for (const entry of entries) outline.add(entry);
+    await service.reserve?.(state.ID, dataBytes + outline.bytes);
+  }
+  // Only the end of a journal names the causes of its failure, and the result of a select can be one.
+  const ops = focus.ops ?? outline.hiddenCauses();
+  return focus.ops || ops.size === 0 ? outline.finished() : readOutline(service, state, data, { ...focus, ops });
+}
+
+export async function dropOutline(service: Service, { ID }: StateOut): Promise<void> {
+  await service.reserve?.(ID, 0);
+}
+
+/** The number of stored entries that these stand for. */
+export function storedLength(entries: readonly Outlined[]): number {
+  return entries.reduce((sum, { stretch }) => sum + (stretch?.count ?? 1), 0);
+}
+
+export function hidesSteps(entries: readonly Outlined[]): boolean {
+  return entries.some(({ stretch }) => stretch?.hidesStep);
+}
+
+/** The stored entries that these stand for. @throws `version_mismatch` as {@link readOutline} */
+export async function* originals(
+  service: Service,
+  state: StateOut,
+  entries: readonly Outlined[],
+): AsyncGenerator<JournalEntry> {
+  let [first, page]: [number, readonly JournalEntry[]] = [0, []];
+  for (const entry of entries) {
+    if (entry.stretch === undefined) yield entry;
+    const { from = 0, count = 0 } = entry.stretch ?? {};
+    for (let at = from; at < from + count; at++) {
+      if (page[at - first] === undefined) [first, page] = [at, await storedEntries(service, state, at)];
+      yield page[at - first] as JournalEntry;
+    }
+  }
+}
+
+class Outline {
+  /** About how much memory it takes. */
+  bytes = 0;
+  readonly #data: StoredData;
+  readonly #focus: Focus;
+  readonly #entries: Outlined[] = [];
+  /** The labels that have an entry of their own. */
+  readonly #labels = new Set<string>();
+  /** `RunningData.spilled` with positions in the outline. */
+  readonly #spilled: Record<string, number> = {};
+  /** The position of the next entry in the stored journal. */
+  #position = 0;
+  #stepsLeft = stepsMax;
+  /** The run has failed or undoes its work. A retry may need all of the few entries that follow. */
+  #hasMark = false;
+  /** The last entry, if it has joined a stretch. */
+  #joined: JournalEntry | undefined;
+
+  constructor(data: StoredData, focus: Focus) {
+    this.#data = data;
+    this.#focus = focus;
+  }
+
+  add(entry: JournalEntry): void {
+    if (entry.op === marks.failed || entry.op === marks.undo) {
+      this.#separateLast();
+      this.#hasMark = true;
+    }
+    const isFailedLoop = readAs(entry, "loop")?.failedIteration !== undefined;
+    const isWhole = this.#hasMark || this.bytes < 2 * wholeLengthMax || isFailedLoop || this.#holdsValue(entry);
+    const last = this.#entries.at(-1);
+    if (!isWhole && last?.stretch && this.#mayJoin(entry, last)) {
+      last.stretch.count += 1;
+      last.stretch.hidesStep ||= isStepResult(entry);
+      this.#joined = entry;
+    } else this.#push(isWhole ? entry : withoutValues(entry, this.#position));
+    this.#position += 1;
+  }
+
+  hiddenCauses(): ReadonlySet<string> {
+    const mark = this.#entries.find(({ op }) => op === marks.failed);
+    const causes = new Set(this.#position > this.#entries.length ? readAs(mark, "mark")?.causes : []);
+    for (const { op } of this.#entries) causes.delete(op);
+    return causes;
+  }
+
+  finished(): RunningData {
+    this.#separateLast();
+    return readRun({ ...this.#data, ...(this.#data.spilled && { spilled: this.#spilled }) }, this.#entries);
+  }
+
+  #push(entry: Outlined): void {
+    if (isSpillEntry(entry) && this.#data.spilled?.[entry.of] === this.#position)
+      this.#spilled[entry.of] = this.#entries.length;
+    if (isStepResult(entry) && this.#position >= (this.#focus.stepsFrom ?? Infinity)) this.#stepsLeft -= 1;
+    this.#entries.push(entry);
+    this.#labels.add(entry.is);
+    this.#joined = undefined;
+    this.bytes += entryBytes + 2 * JSON.stringify(entry).length;
+  }
+
+  /** Without recorded causes, the last entry before the failure counts as its cause. */
+  #separateLast(): void {
+    const { stretch } = this.#entries.at(-1) ?? {};
+    if (this.#joined === undefined || stretch === undefined) return;
+    stretch.count -= 1;
+    this.#push(withoutValues(this.#joined, this.#position - 1));
+  }
+
+  #holdsValue(entry: JournalEntry): boolean {
+    return isSpillEntry(entry) && this.#position >= (this.#data.spilled?.[entry.of] ?? Infinity);
+  }
+
+  #mayJoin(entry: JournalEntry, first: JournalEntry): boolean {
+    const { from, ops, stepsFrom = Infinity } = this.#focus;
+    if (entry.op === from || ops?.has(entry.op)) return false;
+    const isKnown = this.#labels.has(entry.is);
+    if (isSelectResult(entry)) return isKnown && (isStepResult(first) || isSelectResult(first));
+    if (!isStepResult(entry) || !isStepResult(first)) return false;
+    if (this.#position >= stepsFrom && this.#stepsLeft > 0) return false;
+    return isKnown || (this.#labels.size >= namesMax && entry.is !== labelOf({ kind: "step", name: from ?? "" }));
+  }
+}
+
+function isStepResult(entry: JournalEntry): boolean {
+  return readAs(entry, "step")?.result !== undefined;
+}
+
+/** A closed channel has the result of a run or of a promise. */
+function isSelectResult(entry: JournalEntry): boolean {
+  return readAs(entry, "wait")?.isClosed === false && isOperation(entry.op);
+}
+
+/** What a plan reads of an entry, besides its error and whether it has a value. */
+const plannedMembers = [
+  "childTypes",
+  "epoch",
+  "now",
+  "promises",
+  "op",
+  "is",
+  "t",
+  "ms",
+  "child",
+  "activity",
+  "round",
+  ...kindMembers,
+];
+
+function withoutValues(entry: JournalEntry, position: number): Outlined {
+  const members = Object.entries(entry).filter(([name]) => plannedMembers.includes(name));
+  const found = errorOf(entry);
+  // Anybody can close a channel with any value.
+  const error = typeof found?.message === "string" ? shortError(found) : found;
+  const work = readAs(entry, "step", "loop");
+  if (work) members.push(work.result ? ["value", null] : ["error", error]);
+  if (readAs(entry, "wait")?.data !== undefined) members.push(["data", error ? { error } : null]);
+  members.push(["stretch", { from: position, count: 1, hidesStep: false } satisfies Stretch]);
+  return Object.fromEntries(members) as Outlined;
+}

@@ -1,0 +1,92 @@
+/**
+ * Reads one run, and says when a wait for it is over.
+ */
+import type { ChannelsOut } from "../../protocol/responses.js";
+import { present } from "../../protocol/frozen/present.js";
+import { inboxName, inboxPrefix, prefixOf, typeOf } from "../../protocol/names.js";
+import { pageMax } from "../../protocol/paths.js";
+import type { Holder } from "../format/run.js";
+import { terminatingReason } from "../format/pauses.js";
+import type { RunOut, RunProblemOut, RunStatus, RunSummaryOut } from "../../protocol/runs.js";
+import { isEnd, summaryOf, valuesOf, type Seen } from "../views/summary.js";
+import { nowOf, type Page } from "../views/timeline.js";
+import { heldSignals } from "../views/unread.js";
+import { mayBeStuck } from "../views/waiting.js";
+import { withHistory } from "./history.js";
+import { readLimit } from "./place.js";
+import type { Service } from "./service.js";
+import { get, seeRun, withInput, workersOf } from "./states.js";
+
+/** A wait for a status also ends when the run ends or is paused. */
+export interface Wait {
+  readonly until?: RunStatus | "ended" | undefined;
+  /** A higher `Version`. */
+  readonly after?: number | undefined;
+}
+
+/** `none` leaves out the input, the output and the loop states. */
+export type RunValues = "full" | "none";
+
+/** @throws `not_found` */
+export async function readRun(service: Service, id: string, values?: RunValues): Promise<RunOut> {
+  return runOut(service, await seeRun(service, id), values);
+}
+
+export async function runOut(service: Service, found: Seen, values: RunValues = "full"): Promise<RunOut> {
+  const seen = values === "none" ? found : await withHistory(service, await withInput(service, found));
+  const { Input, Output, Loops, ...others } = valuesOf(seen);
+  const own = values === "full" && present({ Input, Output, Loops });
+  const { summary, stuck, holder, limit } = await surveyOf(service, seen);
+  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem ?? stuck });
+  const worker = holder?.worker !== undefined && { Worker: holder.worker };
+  const unread = await unreadOf(service, seen);
+  const streams = await streamsOf(service, seen);
+  return { ...summary, ...(stuck && { Stuck: stuck }), ...own, ...others, ...streams, ...unread, ...worker, Now };
+}
+
+async function unreadOf(service: Service, { state, ownId, run, done, status }: Seen): Promise<Pick<RunOut, "Unread">> {
+  if (!isEnd(status) || run?.task) return {};
+  const counts = new Map<string, number>();
+  const add = (name: string, count: number) => counts.set(name, (counts.get(name) ?? 0) + count);
+  for (const { Chan } of heldSignals(ownId, run, done)) add(inboxName(ownId, String(Chan), run?.names), 1);
+  const { Channels } = await get<ChannelsOut>(service, "/channel", { prefix: inboxPrefix(state.ID), limit: pageMax });
+  for (const { Chan, Values } of Channels) if (Values > 0) add(inboxName(state.ID, Chan, run?.names), Values);
+  return counts.size > 0 ? { Unread: Object.fromEntries(counts) } : {};
+}
+
+async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<RunOut, "Streams">> {
+  if (run?.streams === undefined) return {};
+  const lengths = new Map(Object.entries(run.streams));
+  for (const [name, known] of Object.entries(run.publishing?.open ?? {}))
+    lengths.set(name, (await service.streamLength?.(state.ID, name, known)) ?? known);
+  return { Streams: Object.fromEntries(lengths) };
+}
+
+/** What a node knows of a run besides its state. */
+export async function surveyOf(
+  service: Service,
+  seen: Seen,
+): Promise<{
+  summary: RunSummaryOut;
+  stuck: RunProblemOut | undefined;
+  holder: Holder | undefined;
+  limit: Page["limit"];
+}> {
+  const { status, state } = seen;
+  const isDue = status === "pending" || status === "running";
+  const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
+  const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
+  const limit = await readLimit(service, seen);
+  const summary = summaryOf(seen, workers);
+  const stuck = !summary.Problem && mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined;
+  return { summary: { ...summary, ...(limit && { Limit: limit.out }) }, stuck, holder, limit };
+}
+
+export function isReached(
+  run: Pick<RunOut, "Status" | "Version" | "PausedReason">,
+  { until, after = -1 }: Wait,
+): boolean {
+  const { Status, Version, PausedReason } = run;
+  const isStopped = isEnd(Status) || (Status === "paused" && PausedReason !== terminatingReason);
+  return Version > after && (until === undefined || until === Status || isStopped);
+}

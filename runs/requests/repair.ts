@@ -1,0 +1,143 @@
+/**
+ * What all repairs share: their options and their answer, a read that shows the lease, their record, and their write.
+ */
+import type { Amendment } from "../rules/amend.js";
+import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import { repairsChannel } from "../../protocol/names.js";
+import { logIn, repairsMax, withRepair, type NewRepair, type Repair, type RepairLog } from "../format/repair.js";
+import type { PatchBody } from "../../protocol/requests.js";
+import { shortened } from "../format/shorten.js";
+import { isEnvelope } from "../format/run.js";
+import type { RetryOut } from "../../protocol/runs.js";
+import type { Seen } from "../views/summary.js";
+import { isRepeated, writeChange } from "./change.js";
+import type { Service } from "./service.js";
+import { apart, decode, encode, getChannel, unless, withRun } from "./states.js";
+
+export interface RepairOptions {
+  readonly isDryRun?: boolean | undefined;
+  readonly requestId?: string | undefined;
+  /** The name of the token. */
+  readonly by?: string | undefined;
+  readonly reason?: string | undefined;
+}
+
+/** Options of the repairs that send a run back. */
+export interface RewindOptions extends RepairOptions {
+  /** The signals of the dropped part do not return to the run. */
+  readonly dropsSignals?: boolean | undefined;
+  /** Accepts the risks for which the repair would be refused. */
+  readonly isForced?: boolean | undefined;
+}
+
+/** What a repair does. It is empty for a repeated request. */
+export interface Effects extends Partial<Omit<RetryOut, "ID" | "DryRun" | "Complete">> {
+  /** The run has not kept all that the lists should have. */
+  readonly isCut?: boolean;
+}
+
+/** Of each list in the answer. */
+export const listedMax = 1000;
+
+export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effects: Effects): RetryOut {
+  const { Again = [], MaybeAgain = [], Owed = [], Warnings = [], Deleted, Dropped, isCut, ...others } = effects;
+  const longest = Math.max(Again.length, MaybeAgain.length, Deleted?.length ?? 0, Dropped?.length ?? 0);
+  return {
+    ...{ ID, DryRun: isDryRun, Again: Again.slice(0, listedMax), MaybeAgain: MaybeAgain.slice(0, listedMax) },
+    ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
+    Complete: !isCut && longest <= listedMax,
+    ...others,
+    ...(Deleted && { Deleted: Deleted.slice(0, listedMax) }),
+    ...(Dropped && { Dropped: Dropped.slice(0, listedMax) }),
+    ...(Warnings.length > 0 && { Warnings }),
+  };
+}
+
+export function newRepair(service: Service, what: NewRepair["what"], { by, reason }: RepairOptions): NewRepair {
+  return { what, t: Math.floor(service.nowMs()), by, reason: reason && shortened(reason, repairsMax.reasonLength) };
+}
+
+/** @param what the beginning of a sentence. @throws `not_ready` */
+export async function checkCluster(service: Service, what: string): Promise<void> {
+  if (!(await service.has("atomicChanges")))
+    throw service.error("not_ready", `${what} when the cluster version is 3 or higher.`);
+}
+
+/**
+ * As {@link withRun}, and the state has its `Holder`. A request that has taken effect before gets no refusal.
+ * @param options with the `requestId` of the write
+ * @param act `looks` counts its calls from 1
+ */
+export function withRepairedRun(
+  service: Service,
+  id: string,
+  { isDryRun, requestId }: RepairOptions,
+  act: (seen: Seen, looks: number) => Promise<Effects>,
+): Promise<Effects> {
+  let looks = 0;
+  const tried = (seen: Seen) =>
+    act(seen, ++looks).catch(async (error: unknown) => {
+      unless("ended", "not_failed", "bad_request", "too_large", "busy")(error);
+      if (!isDryRun && (await isRepeated(service, seen.state, requestId))) return {};
+      throw error;
+    });
+  return withRun(service, id, tried, { holder: true });
+}
+
+/** Runs that one repair reads or changes at the same time. */
+const parallelMax = 16;
+
+/** Does the work for each item, a few at a time, and each with memory of its own. */
+export async function inGroups<Item, T>(
+  service: Service,
+  items: readonly Item[],
+  work: (own: Service, item: Item) => Promise<T>,
+): Promise<T[]> {
+  const results: T[] = [];
+  for (let at = 0; at < items.length; at += parallelMax) {
+    const some = items.slice(at, at + parallelMax);
+    results.push(...(await Promise.all(some.map((item) => apart(service, (own) => work(own, item))))));
+  }
+  return results;
+}
+
+async function readLog(service: Service, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
+  return logIn((await getChannel(service, repairsChannel(ID), { value: true }))?.Value, Life);
+}
+
+export async function readRepairs(service: Service, state: StateOut): Promise<Repair[]> {
+  const { repairs } = await readLog(service, state);
+  // A run can outlive the key with which one of its repairs was written.
+  const notes = await Promise.all(repairs.map((one) => decode(service, one.notes).catch(() => null)));
+  return repairs.map(({ n, what, t }, at) => ({ ...(notes[at] as object), n, what, t }));
+}
+
+/** Adds the record of a repair to its write. That must name the version of `state`, so that no other record is lost. */
+export async function recorded(
+  service: Service,
+  state: StateOut,
+  body: PatchBody,
+  { what, t, ...others }: NewRepair,
+): Promise<PatchBody> {
+  const Chan = repairsChannel(state.ID);
+  const Value = withRepair(await readLog(service, state), { what, t, notes: (await encode(service, others)) as Json });
+  return {
+    ...body,
+    Reopen: [...(body.Reopen ?? []), Chan],
+    Close: [...(body.Close ?? []), { Chan, Value }],
+    Own: [...(body.Own ?? []), Chan],
+  };
+}
+
+/** Changes the run as it was read, and keeps its selects. @throws `version_mismatch` */
+export async function amend(
+  service: Service,
+  { state }: Seen,
+  { data, patch, repair }: Amendment & { readonly repair: NewRepair },
+  requestId: string | undefined,
+): Promise<PutAnswerOut> {
+  // A client with a codec can also read a run whose workers have none.
+  const Data = data && (isEnvelope(state.Data) ? await encode(service, data) : data);
+  const body = await recorded(service, state, { ...patch, Data, Amend: true }, repair);
+  return writeChange(service, state, body, { requestId, ifVersion: state.Version });
+}

@@ -1,0 +1,56 @@
+/**
+ * Keeps a repair from reviving a turn of a chat that has a successor. Its tools would execute, and no page would show that.
+ *
+ * A repair and a new message can cross. So both write and then look, and at least one of them cancels the old turn.
+ * sdk/ai/next-turn.ts has the other side.
+ */
+import type { StatesOut } from "../../../protocol/responses.js";
+import { isEncodedValue } from "../../../protocol/encoded-values.js";
+import { pageMax } from "../../../protocol/paths.js";
+import type { Seen } from "../../views/summary.js";
+import { cancel } from "../end.js";
+import type { Service } from "../service.js";
+import { get, unless, withInput } from "../states.js";
+
+/** `TYPE/KEY/0001`. The runs of a chat also have the label `turn`. */
+const turnId = /^(.+\/[\w.-]+\/)\d{4}$/;
+
+/** The ID of a later turn of the same chat. Undefined if there is none, or if the run is no turn. */
+export async function laterTurnOf(service: Service, seen: Seen): Promise<string | undefined> {
+  const { ID, Labels } = seen.state;
+  const prefix = turnId.exec(ID)?.[1];
+  if (prefix === undefined || Labels?.["turn"] === undefined) return undefined;
+  if (!mayBeMessages((await withInput(service, seen)).run?.input)) return undefined;
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const query = { prefix, limit: pageMax, cursor };
+    const page: StatesOut | undefined = await get<StatesOut>(service, "/state", query).catch(unless("forbidden"));
+    const later = page?.States.find(
+      (other) => other.ID > ID && turnId.exec(other.ID)?.[1] === prefix && other.Labels?.["turn"] !== undefined,
+    );
+    if (later) return later.ID;
+    cursor = page?.Cursor ?? null;
+  }
+  return undefined;
+}
+
+/** Other runs can have such IDs and labels too. A history, a large value and an encoded one hide the messages. */
+function mayBeMessages(input: unknown): boolean {
+  const last: unknown = Array.isArray(input) ? input.at(-1) : input;
+  return typeof last === "object" && last !== null && ("parts" in last || "$slct" in last || isEncodedValue(last));
+}
+
+/** No `force` overrules this. @throws `bad_request` */
+export async function checkLastTurn(service: Service, seen: Seen): Promise<void> {
+  const later = await laterTurnOf(service, seen);
+  if (later === undefined) return;
+  const why = `${seen.state.ID} is a turn of a chat that has continued with ${later}, so no page would show its tool calls.`;
+  throw service.error("bad_request", `${why} Only the last turn of a chat can execute again.`);
+}
+
+/** To be called after the write of a repair. @returns a warning if it has cancelled the run */
+export async function cancelIfOvertaken(service: Service, seen: Seen): Promise<string | undefined> {
+  const later = await laterTurnOf(service, seen);
+  if (later === undefined) return undefined;
+  await cancel(service, seen.state.ID, { reason: "the chat has a new message" }).catch(unless("ended", "not_found"));
+  return `The chat has continued with ${later} during the repair, so ${seen.state.ID} was cancelled.`;
+}

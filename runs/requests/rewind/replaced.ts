@@ -1,0 +1,73 @@
+/**
+ * Finds out whether a repair of a caller has replaced a run. The caller has then started the same work again, with other keys.
+ * A chat that has continued replaces the forks of its old turn in the same way, and the work that this turn has called.
+ */
+import type { Rewind } from "../../rules/rewind/rewind.js";
+import type { Risk } from "../../rules/rewind/risks.js";
+import { withFailedIterations } from "../../rules/rewind/values.js";
+import type { JournalEntry } from "../../format/run.js";
+import type { Seen } from "../../views/summary.js";
+import type { Service } from "../service.js";
+import { journalPages, seeRun, unless } from "../states.js";
+import { laterTurnOf } from "./later-turns.js";
+
+/** How far the search goes up from a run. */
+const callersMax = 10;
+
+/** Finishing a compensation repeats no work, so it has no such risk. */
+export async function risksOfReplaced(service: Service, { seen, way }: Rewind): Promise<Risk[]> {
+  if (way === "compensate") return [];
+  const original = await originalOf(service, seen);
+  if (original && (await laterTurnOf(service, original))) return [oldTurnRisk(seen, original)];
+  let child = seen;
+  for (let level = 0; level < callersMax; level++) {
+    const parent = await parentOf(service, child);
+    if (parent === undefined) break;
+    if (await hasDropped(service, parent, child)) return [replacedRisk(seen, parent)];
+    // A turn that has completed may have started a workflow that is meant to outlive it.
+    const isPartOfParent = child.run?.task === true || parent.status !== "completed";
+    if (isPartOfParent && (await laterTurnOf(service, parent))) return [oldTurnRisk(seen, parent)];
+    child = parent;
+  }
+  return [];
+}
+
+/** The run of which this one is a fork, if that may be a turn. A fork has the labels of its original. */
+async function originalOf(service: Service, { run, space, state }: Seen): Promise<Seen | undefined> {
+  const id = run?.retried?.forkOf;
+  if (id === undefined || state.Labels?.["turn"] === undefined) return undefined;
+  return seeRun(service, space + id).catch(unless("not_found", "forbidden"));
+}
+
+/** A run that was created after the child only has the ID of its parent. */
+async function parentOf(service: Service, { run, space, state }: Seen): Promise<Seen | undefined> {
+  if (run?.parent === undefined) return undefined;
+  const parent = await seeRun(service, space + run.parent).catch(unless("not_found", "forbidden"));
+  return parent && parent.state.CreatedAt <= state.CreatedAt ? parent : undefined;
+}
+
+async function hasDropped(service: Service, { run, state }: Seen, child: Seen): Promise<boolean> {
+  if (run?.retried === undefined || run.keep === "result" || run.retried.at < child.state.CreatedAt) return false;
+  const hasStart = (entries: readonly JournalEntry[]) =>
+    withFailedIterations(entries).some((entry) => entry.child === child.ownId);
+  if (hasStart(run.journal ?? [])) return false;
+  for await (const entries of journalPages(service, state)) if (hasStart(entries)) return false;
+  return true;
+}
+
+function oldTurnRisk({ state }: Seen, turn: Seen): Risk {
+  return {
+    kind: "replaced",
+    why: `${state.ID} does work of ${turn.state.ID}, and that chat has continued, so a later turn may have done the same.`,
+    advice: "Look at the later turns of the chat.",
+  };
+}
+
+function replacedRisk({ state }: Seen, caller: Seen): Risk {
+  const { ID } = caller.state;
+  return {
+    kind: "replaced",
+    why: `A repair of ${ID} has dropped the call that led to ${state.ID}, so another run may do the same work.`,
+    advice: `Look at the timeline of ${ID}, and repair the run that it has started since.`,
+  };
+}

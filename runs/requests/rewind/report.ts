@@ -1,0 +1,102 @@
+/**
+ * The answer to a rewind: what it does to the run that the user has named, and to the children that continue with it.
+ */
+import { mayHideStep } from "../../rules/rewind/dropped-work.js";
+import { againOf, type ChildNotes } from "../../rules/rewind/dry-run.js";
+import type { Rewind } from "../../rules/rewind/rewind.js";
+import { abortedMax } from "../../format/run.js";
+import type { AgainOut, DroppedOut } from "../../../protocol/runs.js";
+import { listedMax, type Effects } from "../repair.js";
+import type { DroppedChildren } from "./dropped-children.js";
+import type { RunValues } from "./values.js";
+
+const otherId = "If the code now gives another ID, such as a random one, both children run.";
+
+export interface Report {
+  readonly Again: AgainOut[];
+  readonly MaybeAgain: AgainOut[];
+  readonly Owed: string[];
+  readonly Cancelled: string[];
+  readonly Deleted: string[];
+  readonly Dropped: DroppedOut[];
+  readonly Warnings: string[];
+  Signals: number;
+  isCut: boolean;
+}
+
+export function newReport(): Report {
+  const lists = { Again: [], MaybeAgain: [], Owed: [], Cancelled: [], Deleted: [], Dropped: [], Warnings: [] };
+  return { ...lists, Signals: 0, isCut: false };
+}
+
+interface Findings {
+  readonly resumed: ChildNotes["resumed"];
+  readonly dropped: DroppedChildren;
+  /** Without their namespace. */
+  readonly deleted: readonly string[];
+  readonly values: RunValues | undefined;
+}
+
+/** Adds what the rewind does to one run. */
+export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted, values }: Findings): void {
+  const { state, space } = plan.seen;
+  const whole = (ids: readonly string[]) => ids.map((id) => space + id);
+  const { again, maybe } = againOf(plan, { resumed, named: new Set(whole(dropped.named)) });
+  if (plan.way === "compensate") report.Owed.push(state.ID);
+  add(report.Again, again);
+  add(report.MaybeAgain, maybe);
+  add(report.Cancelled, whole(dropped.cancelled), Infinity);
+  add(report.Deleted, whole(deleted));
+  add(report.Dropped, values?.dropped ?? []);
+  report.Signals += values?.returning ?? 0;
+  report.isCut ||= (plan.data.aborted?.length ?? 0) >= abortedMax;
+  if (mayHideStep(plan)) {
+    report.isCut = true;
+    warn(
+      report,
+      `A worker may have begun a step of ${state.ID} that it has not reported yet. That step executes again too.`,
+    );
+  }
+  const [named] = dropped.named;
+  if (named !== undefined)
+    warn(
+      report,
+      `A child with an ID from the code is not started again, and keeps its first input, such as ${space}${named}. ${otherId}`,
+    );
+}
+
+/** Adds the report about the children of a run. */
+export function addReport(report: Report, below: Report): void {
+  add(report.Again, below.Again);
+  add(report.MaybeAgain, below.MaybeAgain);
+  add(report.Owed, below.Owed);
+  add(report.Cancelled, below.Cancelled, Infinity);
+  add(report.Deleted, below.Deleted);
+  add(report.Dropped, below.Dropped);
+  for (const text of below.Warnings) warn(report, text);
+  report.Signals += below.Signals;
+  report.isCut ||= below.isCut;
+}
+
+/** Warnings that one answer has. */
+const warningsMax = 20;
+
+export function warn({ Warnings }: Report, text: string): void {
+  if (Warnings.length < warningsMax && !Warnings.includes(text)) Warnings.push(text);
+}
+
+/** One more than is listed shows that the list is not complete. */
+function add<T>(list: T[], items: readonly T[], most = listedMax + 1): void {
+  for (const item of items.slice(0, Math.max(0, most - list.length))) list.push(item);
+}
+
+/** It leaves out what is empty, unless the answer to a reset has always had it. */
+export function effectsOf({ Cancelled, Deleted, Dropped, Signals, ...others }: Report, isReset = false): Effects {
+  return {
+    ...others,
+    ...((isReset || Cancelled.length > 0) && { Cancelled }),
+    ...(Deleted.length > 0 && { Deleted }),
+    ...((isReset || Signals > 0) && { Signals }),
+    ...(Dropped.length > 0 && { Dropped }),
+  };
+}

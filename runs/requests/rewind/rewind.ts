@@ -1,0 +1,289 @@
+/**
+ * Carries out a rewind: one entry for the run, and one for each child that continues with it.
+ *
+ * It first checks the whole tree, which is also the dry run. So a refusal changes nothing. Then it writes the children before
+ * their parents, so that a caller that dies on the way only has to repeat the request.
+ */
+import { isMessage } from "../../../protocol/names.js";
+import type { NewRepair } from "../../format/repair.js";
+import type { CloseItem } from "../../../protocol/requests.js";
+import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
+import { warningsAbout } from "../../rules/rewind/dry-run.js";
+import type { Rewind } from "../../rules/rewind/rewind.js";
+import { risksOf, type Risk } from "../../rules/rewind/risks.js";
+import type { Gaps } from "../../format/run.js";
+import type { AgainOut } from "../../../protocol/runs.js";
+import { shortError } from "../../format/shorten.js";
+import type { Seen } from "../../views/summary.js";
+import { isRepeated } from "../change.js";
+import { dropOutline } from "../outline.js";
+import { newRepair, type Effects, type RewindOptions } from "../repair.js";
+import { forget } from "../restart.js";
+import type { Service } from "../service.js";
+import { apart, unless, withRun } from "../states.js";
+import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
+import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
+import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
+import { planRewind } from "./plan.js";
+import { risksOfReplaced } from "./replaced.js";
+import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
+import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
+import { closedMax, writeRewind } from "./write.js";
+
+/** `requestId` is that of the write. */
+export interface Order extends RewindOptions {
+  readonly repair: NewRepair;
+  /** See {@link Retried.request}. */
+  readonly request?: string | undefined;
+  /** Of a reset: the version in which the run continues. */
+  readonly version?: string | undefined;
+  /** A task that stays as it is, and the result that its caller gets. */
+  readonly settled?: { readonly child: string; readonly result: CloseItem } | undefined;
+  /** Of a child: the calls that lead to it, the first one in the run that the user has named. */
+  readonly calls?: readonly Call[];
+}
+
+export interface Call {
+  readonly caller: Pick<Seen, "state" | "space" | "ownId" | "status"> & { readonly isCompensating: boolean };
+  readonly child: Pick<KeptChild, "id" | "op" | "wanted" | "status">;
+}
+
+/** @returns undefined for a repeated request. @throws `bad_request`, `too_large`, `busy`, `encoded`, `version_mismatch` */
+export async function carryOut(service: Service, plan: Rewind, order: Order): Promise<Effects | undefined> {
+  const revives = plan.way !== "compensate";
+  if (revives) await checkLastTurn(service, plan.seen);
+  const report = newReport();
+  report.Warnings.push(...warningsAbout(plan));
+  checkRisks(service, await risksOfReplaced(service, plan), order, report);
+  const findings = await check(service, plan, order, report);
+  const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
+  await dropOutline(service, plan.seen.state);
+  const overtaken = revives && !order.isDryRun && (await cancelIfOvertaken(service, plan.seen));
+  if (overtaken) warn(report, overtaken);
+  return isNew ? effectsOf(report, plan.request.verb === "reset") : undefined;
+}
+
+/** What lies outside of the journal of one run. */
+interface Findings {
+  readonly kept: readonly KeptChild[];
+  readonly dropped: DroppedChildren;
+  readonly values: RunValues;
+  /** The children that make way for new ones with their IDs. */
+  readonly deleted: readonly string[];
+  readonly signals: DeletedSignals;
+}
+
+async function findingsOf(service: Service, plan: Rewind, order: Order): Promise<Findings> {
+  const values = await valuesOf(service, plan);
+  const kept = await keptChildren(service, plan, order.settled?.child);
+  const dropped = await droppedChildren(service, plan);
+  if (dropped.cancelled.length > closedMax) {
+    const why = `${plan.seen.state.ID} has more than ${closedMax} unfinished children since then.`;
+    throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
+  }
+  const deleted = [...namedAgain(kept), ...dropped.inTheWay];
+  const findings = { kept, dropped, values, deleted, signals: await deletedSignals(service, plan, deleted) };
+  if (await service.has("atomicChanges")) return findings;
+  // Cluster versions 1 and 2 cannot cancel a child in the write of its parent, so it continues beside the new one.
+  const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
+  return { ...findings, dropped: { ...dropped, cancelled: [], ending } };
+}
+
+// -------------------------------------------------------------------------------------------------------------- checks
+
+/** Adds the run and the children that continue with it to the report. @throws the refusal */
+async function check(service: Service, plan: Rewind, order: Order, report: Report): Promise<Findings> {
+  const findings = await findingsOf(service, plan, order);
+  const { kept, dropped, values, deleted, signals } = findings;
+  const risks = [...risksOf(plan, values.lost), ...(await risksOfSpent(service, plan)), ...signals.risks];
+  checkRisks(service, risks, order, report);
+  const below = newReport();
+  const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
+  for (const child of kept.filter(({ fate, wanted }) => fate.is !== "stays" && wanted !== "possible")) {
+    const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
+    resumed.set(plan.seen.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
+  }
+  const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
+  addRun(report, plan, { resumed, dropped, deleted, values: allValues });
+  addReport(report, below);
+  return findings;
+}
+
+/** @param order that for the child. @returns the keys that its work gets. @throws the refusal */
+export async function checkChild(
+  service: Service,
+  order: Order,
+  { fate, status, isTask }: Pick<KeptChild, "fate" | "status" | "isTask">,
+  report: Report,
+): Promise<AgainOut["Keys"]> {
+  const id = childIdIn(order);
+  if (fate.is === "refused")
+    throw service.error("bad_request", `The child ${id} cannot continue, because ${fate.why}. ${backToCall(order)}`);
+  if (fate.is === "ending") {
+    warn(report, `${id} has been cancelled, and has not ended. Its caller waits for that, and then lets it continue.`);
+    return isTask ? "same" : "new";
+  }
+  // The steps of a handler have keys of their own for each message.
+  if (fate.is !== "continues") return isMessage(id) && status !== "cancelled" ? "new" : "same";
+  const way = await withChild(service, order, async (own) => {
+    if (own.way === "compensate" && !mayFinishCompensation(order)) throw owing(service, order);
+    await check(service, own, order, report);
+    return own.way;
+  });
+  return way === "repeat" ? "new" : "same";
+}
+
+/** A retry finishes the compensation of the run that the user has named, and of a child whose failure the journal shows. */
+function mayFinishCompensation({ calls }: Pick<Order, "calls">): boolean {
+  const child = calls?.at(-1)?.child;
+  return child === undefined || (child.wanted === "certain" && child.status === "failed");
+}
+
+function owing(service: Service, order: Order): Error {
+  const id = childIdIn(order);
+  const why = `A retry of ${order.calls?.[0]?.caller.state.ID} would repeat the work of ${id}, whose compensation has failed.`;
+  return service.error("bad_request", `${why} Retry ${id} first.`);
+}
+
+/** An accepted risk becomes a warning. @throws `bad_request` */
+export function checkRisks(
+  service: Service,
+  risks: readonly Risk[],
+  order: Pick<Order, "isForced" | "calls">,
+  report: Report,
+): void {
+  const call = order.calls?.at(-1);
+  for (const { kind, why, advice } of risks) {
+    // Another command than this one has finished the compensation of such a child.
+    if (kind === "secondRetry" && !mayFinishCompensation(order)) continue;
+    if (order.isForced) warn(report, why);
+    else {
+      const ways = call ? [kind === "once" && advice, backToCall(order)].filter(Boolean).join(" ") : advice;
+      throw service.error("bad_request", `${why} ${ways} To accept this risk, give "force".`);
+    }
+  }
+}
+
+function backToCall({ calls = [] }: Pick<Order, "calls">): string {
+  const [{ caller, child } = { caller: undefined, child: undefined }] = calls;
+  if (caller?.isCompensating)
+    return `Finish its work by hand, and settle its call: it is operation ${child.op} of ${caller.state.ID}.`;
+  const point = child?.op === undefined ? "a step before that" : `its call: give "from" with ${child.op}`;
+  return `To start it again with new idempotency keys, send ${caller?.state.ID} back to ${point}.`;
+}
+
+// ------------------------------------------------------------------------------------------------------------ children
+
+function callerOf({ seen, way }: Rewind): Call["caller"] {
+  return { ...seen, isCompensating: way === "compensate" };
+}
+
+/** The order with which a child continues. */
+export function forChild(
+  service: Service,
+  order: Omit<Order, "repair">,
+  caller: Call["caller"],
+  child: Call["child"],
+): Order {
+  const { by, reason, isForced, calls = [] } = order;
+  return { by, reason, isForced, repair: newRepair(service, "retry", order), calls: [...calls, { caller, child }] };
+}
+
+function childIdIn({ calls = [] }: Order): string {
+  const call = calls.at(-1);
+  return call ? call.caller.space + call.child.id : "";
+}
+
+/** Calls `act` with the plan for a child, unless that is open again or gone by now. Runs can await each other. */
+async function withChild<T>(service: Service, order: Order, act: (plan: Rewind) => Promise<T>): Promise<T | undefined> {
+  const id = childIdIn(order);
+  if (order.calls?.some(({ caller }) => caller.state.ID === id)) return undefined;
+  const withPlan = async (child: Seen) => {
+    const { run, done, state } = child;
+    const isRetried = order.request !== undefined && run?.retried?.request === order.request;
+    if (run === undefined || done === undefined || !("error" in done.result) || isRetried) return undefined;
+    const outcome = await act(await planRewind(service, child, run, { verb: "retry" }));
+    await dropOutline(service, state);
+    return outcome;
+  };
+  return withRun(service, id, withPlan).catch(unless("not_found"));
+}
+
+/** To be called after {@link checkChild}. */
+export async function continueChild(service: Service, order: Order): Promise<void> {
+  await withChild(service, order, async (plan) => apply(service, plan, order, await findingsOf(service, plan, order)));
+}
+
+/** The children that start again under the IDs that they have. */
+function namedAgain(kept: readonly KeptChild[]): string[] {
+  const again = kept.filter(({ fate, isNamed, status }) => fate.is === "again" && isNamed && status !== undefined);
+  return again.flatMap(({ id, wanted }) => (wanted === "possible" ? [] : id));
+}
+
+/** Deletes the runs that have ended with an error, and whose IDs new children need. */
+export async function makeWay(service: Service, ids: readonly string[]): Promise<void> {
+  const hasError = ({ done }: Seen) => done !== undefined && "error" in done.result;
+  for (const id of ids) await apart(service, (own) => forget(own, id, hasError));
+}
+
+// --------------------------------------------------------------------------------------------------------------- write
+
+/** The worker decides about a child that the code may no longer wait for. It starts a task or a plain message again by itself. */
+function isForWorker({ fate, wanted, isNamed, isTask }: KeptChild): boolean {
+  if (wanted === "certain" || fate.is === "stays") return false;
+  return fate.is !== "again" || (isNamed && !isTask);
+}
+
+function gapsOf(
+  plan: Rewind,
+  { kept, dropped, values, signals }: Findings,
+  order: Order,
+): Pick<Gaps, "children" | "checks"> {
+  const { data } = plan;
+  // An earlier rewind that no worker has completed has left its decisions.
+  const children: Record<string, boolean> = { ...data.gaps?.children };
+  for (const { id, fate, wanted } of kept)
+    if (fate.is === "stays" || wanted === "certain") children[id] = fate.is !== "again";
+  if (order.settled) children[order.settled.child] = true;
+  const earlier = data.gaps?.checks;
+  const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
+  const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
+  const unread = [...(earlier?.senders ?? []), ...values.senders];
+  if (ending.length + unread.length === 0 && !kept.some(isForWorker)) return { children };
+  const senders = [...new Set([...unread, ...signals.senders])];
+  return {
+    children,
+    checks: { ending, inTheWay, senders, beforeMs: childrenBeforeMs(plan), ...(order.isForced && { isForced: true }) },
+  };
+}
+
+/** @returns false for a repeated request */
+async function apply(service: Service, plan: Rewind, order: Order, findings: Findings): Promise<boolean> {
+  const { seen } = plan;
+  const { kept, dropped, values } = findings;
+  const { repair, request, requestId, version, settled } = order;
+  const whole = (ids: readonly string[]) => ids.map((id) => seen.space + id);
+  const continued = kept.filter(({ fate, wanted }) => fate.is === "continues" && wanted === "certain");
+  const inTheWay = [...namedAgain(kept.filter((child) => !isForWorker(child))), ...dropped.inTheWay];
+  if (continued.length + inTheWay.length > 0 && (await isRepeated(service, seen.state, requestId))) return false;
+  for (const child of continued) await continueChild(service, forChild(service, order, callerOf(plan), child));
+  await makeWay(service, whole(inTheWay));
+
+  const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t };
+  const rewound = inVersion(rewoundData(plan, { ...outside, newSeed: () => service.newSeed() }), plan.data, version);
+  const hasDefinitions = await service.has("takes");
+  const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;
+  const { caller } = order.calls?.at(-1) ?? {};
+  // The end of a terminated caller is still closed, and would cancel the task at once.
+  const isCalled = data.task && caller?.ownId === data.parent && caller?.status !== "terminated";
+  const error = seen.done && "error" in seen.done.result ? shortError(seen.done.result.error) : undefined;
+  return writeRewind(service, plan, {
+    ...values,
+    data,
+    cancelled: whole(dropped.cancelled),
+    result: settled?.result,
+    caller: isCalled ? caller?.state.ID : undefined,
+    repair: { ...repair, error },
+    requestId,
+  });
+}

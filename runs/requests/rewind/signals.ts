@@ -1,0 +1,107 @@
+/**
+ * Reads the signals in the inboxes of a run, and those that a deleted child would take with it. It changes nothing.
+ */
+import type { BufferOut, ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
+import { replyKeyIn } from "../../format/ask.js";
+import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
+import { caseOps } from "../../format/operation.js";
+import { channelPath, pageMax } from "../../../protocol/paths.js";
+import { valuesIn, type Values } from "../../rules/rewind/values.js";
+import { letterOf } from "../../format/run.js";
+import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
+import type { Seen } from "../../views/summary.js";
+import { originals } from "../outline.js";
+import type { Service } from "../service.js";
+import { get, seeRun, unless } from "../states.js";
+import { journalOf } from "./children.js";
+
+type Receiver = Pick<Seen, "state" | "space" | "ownId">;
+
+export interface Signal {
+  /** The operation that has read it, or {@link unreadOp}. */
+  readonly op: string;
+  /** Without its namespace. */
+  readonly chan: string;
+  /** The run that has sent it, if it comes from one. */
+  readonly sender: string | undefined;
+  /** Characters of its JSON. */
+  readonly length: number;
+}
+
+/** Only a run has a slash in its name. No codec covers the signals of runs. */
+export function senderOf(value: Json | undefined): string | undefined {
+  const { from } = letterOf(value);
+  return typeof from === "string" && from.includes("/") ? from : undefined;
+}
+
+function signalOf(op: string, chan: string, value: Json | undefined): Signal {
+  return { op, chan, sender: senderOf(value), length: JSON.stringify(value ?? null).length };
+}
+
+export function droppedSignal({ state, ownId, run }: Seen, { op, chan }: Signal): DroppedOut {
+  return { ID: state.ID, Op: op, Kind: "signal", Name: inboxName(ownId, chan, run?.names) };
+}
+
+/** The signals in the inboxes of a run. Those of one inbox are in their order. */
+export async function unreadSignals(service: Service, { state, space }: Receiver): Promise<Signal[]> {
+  const signals: Signal[] = [];
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const page: ChannelsOut = await get(service, "/channel", { prefix: inboxPrefix(state.ID), limit: pageMax, cursor });
+    for (const { Chan, Values } of page.Channels)
+      for await (const value of buffered(service, Chan, Values))
+        signals.push(signalOf(unreadOp, Chan.slice(space.length), value));
+    cursor = page.Cursor;
+  }
+  return signals;
+}
+
+async function* buffered(service: Service, chan: string, count: number): AsyncGenerator<Json> {
+  for (let from = 0; from < count;) {
+    const reading = get<BufferOut>(service, channelPath(chan, "/buffer"), { from, limit: pageMax });
+    const { Entries = [] } = (await reading.catch(unless("not_found"))) ?? {};
+    if (Entries.length === 0) return;
+    yield* Entries;
+    from += Entries.length;
+  }
+}
+
+/** An inbox gives its signals only in their order. So a run must take these to get rid of those from the `senders`. */
+export function upToLastOf(signals: readonly Signal[], senders: ReadonlySet<string | undefined>): Signal[] {
+  const lastAt = new Map(signals.flatMap(({ chan, sender }, at) => (senders.has(sender) ? [[chan, at] as const] : [])));
+  return signals.filter(({ chan }, at) => at <= (lastAt.get(chan) ?? -1));
+}
+
+export interface Inboxes {
+  readonly seen: Seen;
+  /** The read ones, and then the unread ones. */
+  readonly signals: readonly Signal[];
+  /** The number of further values, which its loops have not kept. */
+  readonly lost: number;
+}
+
+/** All that a run has been told. Undefined if it is gone, or is a task. @param id with its namespace */
+export async function signalsTo(service: Service, id: string): Promise<Inboxes | undefined> {
+  const seen = await seeRun(service, id).catch(unless("not_found"));
+  if (seen === undefined || seen.run?.task) return undefined;
+  const { state, ownId, done } = seen;
+  const signals: Signal[] = [];
+  let lost = 0;
+  const add = ({ Op, Select, Chan, Data }: ResultOut, op = Select) => {
+    const isSignal = Op === caseOps.recv && isInboxOf(ownId, String(Chan)) && !replyKeyIn(Data);
+    if (isSignal) signals.push(signalOf(op, String(Chan), Data));
+  };
+  const addRead = (values: Values) => {
+    for (const value of values.returned) add(value);
+    lost += values.lost;
+  };
+  const data = await journalOf(service, seen);
+  if (data) {
+    const run = { id: ownId, seed: data.seed };
+    addRead(valuesIn(run, [], Object.values(data.loops ?? {})));
+    for await (const entry of originals(service, state, data.journal)) addRead(valuesIn(run, [entry]));
+  }
+  const recorded = new Set(signals.map(({ op }) => op));
+  const unrecorded = (done?.unread ?? []).filter(({ Select }) => !recorded.has(Select));
+  for (const value of [...(data?.received ?? []), ...unrecorded]) add(value, unreadOp);
+  return { seen, signals: [...signals, ...(await unreadSignals(service, seen))], lost };
+}

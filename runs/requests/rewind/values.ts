@@ -1,0 +1,246 @@
+/**
+ * Collects the values that a rewind returns to a run, and those that it drops. runs/rules/rewind/values.ts decides which.
+ */
+import type { Json, ResultOut } from "../../../protocol/responses.js";
+import { replyKeyIn } from "../../format/ask.js";
+import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
+import { answerChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
+import { caseOps, parseLabel } from "../../format/operation.js";
+import { droppedLoops, unnotedSignals } from "../../rules/rewind/dropped-work.js";
+import type { Rewind } from "../../rules/rewind/rewind.js";
+import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.js";
+import {
+  exchangeIn,
+  hasToolCalls,
+  isQuestion,
+  inOrder,
+  receivedByLoops,
+  valuesIn,
+  withFailedIterations,
+} from "../../rules/rewind/values.js";
+import type { JournalEntry, PastEntry } from "../../format/run.js";
+import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
+import { originals } from "../outline.js";
+import { inGroups, listedMax } from "../repair.js";
+import type { Service } from "../service.js";
+import { decode, getChannel } from "../states.js";
+import { Descendants, mayRepeatRuns } from "./descendants.js";
+import { droppedSignal, senderOf, signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
+
+export interface RunValues {
+  /** For the data of the run: the values that return, and those that were on their way to it. */
+  readonly received: readonly ResultOut[];
+  /** How many values the run gets again. */
+  readonly returning: number;
+  /** How many values should return, and cannot. */
+  readonly lost: number;
+  readonly dropped: readonly DroppedOut[];
+  /** The dropped runs whose signals only the worker can discard, because they are in an inbox or in a running loop. */
+  readonly senders: readonly string[];
+  /** The channels for the answers to the requests that the run never takes again. These names have their namespace. */
+  readonly unanswered: readonly string[];
+  /** The promises that open again. */
+  readonly promises: readonly string[];
+}
+
+/** Characters of the values that return to the run. They are stored in its data, with one request. */
+const returnedLengthMax = 1024 * 1024;
+
+/** @throws `too_large`, `busy` */
+export async function valuesOf(service: Service, plan: Rewind): Promise<RunValues> {
+  const { seen, data, request, loops } = plan;
+  const entries = await droppedExchanges(service, plan);
+  const run = { id: seen.ownId, seed: data.seed };
+  const running = droppedLoops(plan);
+  const all = valuesIn(run, entries, [...running.values()]);
+  // The worker returns the values of the loops that it drops.
+  const cut = [...running].flatMap(([op, frame]) => (op in loops ? [] : frame));
+  const returned = request.dropsSignals ? [] : valuesIn(run, entries, cut).returned;
+  const unread = await unreadValues(service, plan);
+  const unnoted = unnotedSignals(plan, new Map([...running, ...receivedByLoops(entries)]));
+  const waiting = mayRepeatRuns(plan) ? await unreadSignals(service, seen) : [];
+  const senders = [...all.returned, ...unread.values].map(({ Data }) => senderOf(Data));
+  const repeated = await repeatedAmong(service, plan, [...senders, ...waiting.map(({ sender }) => sender)]);
+  const isStale = ({ Data }: ResultOut) => repeated.has(senderOf(Data));
+  const stale = waiting.filter(({ sender }) => repeated.has(sender));
+  checkRoom(service, plan, upToLastOf(waiting, repeated), repeated);
+  const discarded = inOrder([
+    ...all.dropped,
+    ...all.returned.filter((one) => request.dropsSignals === true || isStale(one)),
+    ...unread.values.filter(isStale).map((one) => ({ ...one, Select: unreadOp })),
+  ]);
+  const ofWorker = Object.values(loops).flatMap(({ received = [] }) => received.filter(isStale));
+  const left = [...stale.map(({ sender }) => sender), ...ofWorker.map(({ Data }) => senderOf(Data))];
+  const promises = await promisesOf(service, plan);
+  return {
+    received: inOrder([...returned, ...unread.values].filter((one) => !isStale(one))),
+    returning: request.dropsSignals ? 0 : all.returned.filter((one) => !isStale(one)).length,
+    senders: left.filter((sender) => sender !== undefined),
+    lost: request.dropsSignals ? 0 : all.lost + unnoted + unread.lost,
+    dropped: [
+      ...discarded.slice(0, listedMax + 1).map((one) => droppedOut(plan, one, data.names)),
+      ...stale.slice(0, listedMax + 1).map((one) => droppedSignal(seen, one)),
+      ...promises.settled,
+    ],
+    unanswered: discarded.flatMap(({ Data }) => {
+      const key = replyKeyIn(Data);
+      return key === undefined ? [] : answerChannel(seen.state.ID, key);
+    }),
+    promises: promises.all.map((chan) => seen.space + chan),
+  };
+}
+
+/** Those of the senders that the code starts again, so that they send their signals again. */
+async function repeatedAmong(
+  service: Service,
+  plan: Rewind,
+  senders: readonly (string | undefined)[],
+): Promise<ReadonlySet<string | undefined>> {
+  const repeated = new Set<string>();
+  if (!mayRepeatRuns(plan)) return repeated;
+  const descendants = new Descendants(service, plan);
+  for (const id of new Set(senders))
+    if (id !== undefined && (await descendants.isRepeated(id)) === "yes") repeated.add(id);
+  return repeated;
+}
+
+/** The worker takes these signals from the inboxes, and keeps those of other senders in the data of the run. @throws `too_large` */
+function checkRoom(
+  service: Service,
+  { seen }: Rewind,
+  taken: readonly Signal[],
+  repeated: ReadonlySet<string | undefined>,
+): void {
+  const kept = taken.filter(({ sender }) => !repeated.has(sender));
+  if (kept.reduce((sum, { length }) => sum + length, 0) <= returnedLengthMax) return;
+  const why = `${seen.state.ID} has unread signals of children that would start again, and the signals before them are too large to move.`;
+  throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
+}
+
+/** The signals that go with the children which the rewind deletes. */
+export interface DeletedSignals {
+  /** Nobody sends these again. */
+  readonly dropped: readonly DroppedOut[];
+  readonly risks: readonly Risk[];
+  /** The runs that send theirs again. */
+  readonly senders: readonly string[];
+}
+
+/** @param deleted the children, without their namespace */
+export async function deletedSignals(
+  service: Service,
+  plan: Rewind,
+  deleted: readonly string[],
+): Promise<DeletedSignals> {
+  const { space, ownId } = plan.seen;
+  const read = await inGroups(service, deleted, (own, id) => signalsTo(own, space + id));
+  const children = read.filter((child) => child !== undefined);
+  const senders = children.flatMap(({ signals }) => signals.map(({ sender }) => sender));
+  const repeated = await repeatedAmong(service, plan, senders);
+  const kept = new Set(plan.journal.map(({ child }) => child));
+  const dropped: DroppedOut[] = [];
+  const risks: Risk[] = [];
+  for (const { seen, signals, lost } of children) {
+    // The run sends its own signals again only if it repeats the start of the child.
+    const gone = signals.filter(({ sender }) => (sender === ownId ? kept.has(seen.ownId) : !repeated.has(sender)));
+    dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(seen, one)));
+    const count = gone.length + lost;
+    if (count > 0 && !plan.request.dropsSignals) risks.push(deletedSignalsRisk(seen.state.ID, count));
+  }
+  return { dropped, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
+}
+
+function droppedOut({ seen }: Rewind, { Select: Op, Chan, Data }: ResultOut, names?: readonly string[]): DroppedOut {
+  const { ID } = seen.state;
+  const chan = String(Chan);
+  const request = replyKeyIn(Data) && requestNameIn(chan);
+  if (request) return { ID, Op, Kind: "request", Name: request };
+  if (isInboxOf(seen.ownId, chan)) return { ID, Op, Kind: "signal", Name: inboxName(seen.ownId, chan, names) };
+  return { ID, Op, Kind: "value", Name: seen.space + chan };
+}
+
+/** The dropped entries that have a value, or that decide about one. A retry that continues drops only failures, unless it drops a signal. */
+async function droppedExchanges(service: Service, plan: Rewind): Promise<JournalEntry[]> {
+  const { seen, request, journal, removed, undoing, way } = plan;
+  // An outline has each label at least once, so most long journals need no second read.
+  const mayHaveValues = [...journal, ...removed, ...undoing].some(
+    (entry) => isOperation(entry.op) && readAs(entry, "wait", "loop"),
+  );
+  if (!mayHaveValues || !(way === "repeat" || (way === "continue" && request.dropsSignals))) return [];
+  const entries: JournalEntry[] = [];
+  let length = 0;
+  for await (const entry of originals(service, seen.state, [...removed, ...undoing])) {
+    const exchange = exchangeIn(entry);
+    const isOfAgent = isQuestion(entry) || hasToolCalls(entry);
+    if (exchange === undefined && !isOfAgent && !(entry.answer ?? entry.child ?? readAs(entry, "loop"))) continue;
+    const isReturned = exchange?.Op === caseOps.recv && !request.dropsSignals;
+    length += isReturned ? JSON.stringify(exchange).length : 0;
+    if (length > returnedLengthMax) {
+      const why = `The signals that ${seen.state.ID} has read since then are too large to return.`;
+      throw service.error("too_large", `${why} Choose a later step, or drop the signals.`);
+    }
+    entries.push(exchange && !isReturned ? { ...entry, data: { reply: replyKeyIn(exchange.Data) ?? null } } : entry);
+  }
+  return entries;
+}
+
+/** The values that have left their channels for the run, and that its code has not got. */
+async function unreadValues(service: Service, plan: Rewind): Promise<{ values: ResultOut[]; lost: number }> {
+  const { state, space, done, ownId } = plan.seen;
+  const { received = [], journal, loops = {} } = plan.data;
+  // While a worker holds the run, the state still has the results that the code has got.
+  const recorded = new Set(journal.map(({ op }) => op));
+  const isOfPastIteration = (op: string) =>
+    Array.from(op.matchAll(/@(\d+)/g)).some(({ 1: n, index }) => loops[op.slice(0, index)]?.n !== Number(n));
+  const isKept = ({ Select, Index }: ResultOut) => received.some((one) => one.Select === Select && one.Index === Index);
+  // In a new epoch the code sends again.
+  const counts = ({ Op, Ok }: ResultOut) =>
+    Ok && (Op === caseOps.recv || (Op === caseOps.send && plan.way !== "repeat"));
+  const results = done?.unread ?? state.Results.map((one) => ({ ...one, Chan: String(one.Chan).slice(space.length) }));
+  const fresh = results.filter(
+    (one) => counts(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one),
+  );
+  // A node reads large results as null if a state has many of them. A signal is never null.
+  if (!done && fresh.some(({ Data }) => Data === null))
+    throw service.error(
+      "busy",
+      `${state.ID} has received a value that a reset could lose. Let a worker take it first.`,
+    );
+  const whole = fresh.filter(({ Data, Chan }) => Data !== null || !isInboxOf(ownId, String(Chan)));
+  const decoded = async (one: ResultOut): Promise<ResultOut> => {
+    const Data: Json = (await decode(service, one.Data)) ?? null;
+    return { ...one, Data };
+  };
+  const values = await Promise.all([...received.filter(counts), ...whole].map(decoded));
+  return { values, lost: fresh.length - whole.length + Number(done?.mayLackValues ?? false) };
+}
+
+/** A promise opens again if the dropped part has waited for it, even if its value came too late for that wait. */
+async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
+  const { seen, data, journal, removed, open, awaited, way } = plan;
+  const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(seen.ownId, chan);
+  if (way !== "repeat") return { all: awaited.filter(isOwn), settled: [] };
+  const sinceMs = removed[0]?.t ?? Infinity;
+  const left = (data.past?.entries ?? []).filter((entry) => readAs(entry, "left") && (entry.t ?? 0) >= sinceMs);
+  const dropped = withFailedIterations(removed);
+  const waits = new Map(Object.entries(seen.done?.promises ?? {}));
+  for (const entry of [...left, ...open, ...dropped])
+    for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
+  const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
+  const readInLoops = loops.flatMap(([op, { promises = [] }]) => promises.filter(isOwn).map((chan) => ({ op, chan })));
+  for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
+  // Nobody would settle those again that the run has settled itself before the point.
+  for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
+  const read = new Set([...dropped.map(closedChannelOf), ...readInLoops.map(({ chan }) => chan)]);
+  const settled = await inGroups(service, [...waits].slice(0, listedMax + 1), async (own, [chan, Op]) => {
+    const isSettled = read.has(chan) || (await getChannel(own, seen.space + chan))?.Closed;
+    return isSettled ? ({ ID: seen.state.ID, Op, Kind: "promise" } as const) : undefined;
+  });
+  return { all: [...waits.keys()], settled: settled.filter((one) => one !== undefined) };
+}
+
+function channelsOf({ is }: PastEntry): string[] {
+  const operation = parseLabel(is);
+  if (operation?.kind === "select") return operation.cases.map(({ Chan }) => String(Chan));
+  return operation?.kind === "close" ? [operation.chan] : [];
+}

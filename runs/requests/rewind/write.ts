@@ -1,0 +1,126 @@
+/**
+ * The one write of a rewind. It replaces the run as it was read, and cancels, reopens and answers what that needs.
+ */
+import type { StateOut } from "../../../protocol/responses.js";
+import { rejection } from "../../format/ask.js";
+import { journalChange, writeRun } from "../../format/format.js";
+import { cancelChannel } from "../../../protocol/frozen/names.js";
+import { withMark } from "../../../protocol/labels.js";
+import { endChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
+import { channelPath } from "../../../protocol/paths.js";
+import type { NewRepair } from "../../format/repair.js";
+import type { CloseItem, PatchBody } from "../../../protocol/requests.js";
+import type { Rewind } from "../../rules/rewind/rewind.js";
+import type { RunningData } from "../../format/run.js";
+import { resumingSelects } from "../../format/start.js";
+import { isAfter, isRepeated, writeChange } from "../change.js";
+import { originals, storedLength } from "../outline.js";
+import { recorded } from "../repair.js";
+import type { Service } from "../service.js";
+import { retryInSteps } from "../earlier/several-requests.js";
+import { encodeLike, unless } from "../states.js";
+import type { RunValues } from "./values.js";
+
+export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
+  readonly data: RunningData;
+  /** The children to cancel, with their namespace. */
+  readonly cancelled: readonly string[];
+  /** The result that a call gets by hand. */
+  readonly result: CloseItem | undefined;
+  /** The run that this task must not outlive. */
+  readonly caller: string | undefined;
+  readonly repair: NewRepair;
+  readonly requestId: string | undefined;
+}
+
+/** The service closes 1,024 channels in one request. One has the record of the repair. */
+export const closedMax = 1023;
+/** The service reopens so many channels in one request. Further promises of a run are deleted before, one by one. */
+const reopenedMax = 1024;
+/** Characters of the entries that a retry moves in the journal. It needs one request for that, and none can be larger. */
+const movedLengthMax = 20 * 1024 * 1024;
+
+/** @returns false for a repeated request. @throws `version_mismatch`, `too_large` */
+export async function writeRewind(service: Service, plan: Rewind, change: Change): Promise<boolean> {
+  const { state, space, ownId } = plan.seen;
+  const { data, promises, result, caller } = change;
+  const isAtomic = await service.has("atomicChanges");
+  const Labels = plan.way === "compensate" ? undefined : withMark(state.Labels, undefined);
+  const places = new Set(state.Places?.map(({ As }) => As));
+  const body = {
+    ...(await patchOf(service, state, data, plan.data)),
+    ...(Labels && { Labels }),
+    Add: resumingSelects(state.ID, data, caller),
+    Reopen: [
+      space + permitChannel(ownId, plan.data),
+      ...promises,
+      ...ownChannels(state.ID),
+      // The tasks that continue listen there again.
+      ...(isAtomic && plan.seen.status === "terminated" ? [endChannel(state.ID)] : []),
+      ...(result ? [result.Chan] : []),
+    ],
+    ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }),
+    // Its worker takes its places again.
+    ...(places.size > 0 && { Free: [...places] }),
+  };
+  try {
+    return await (isAtomic ? rewrite(service, state, body, change) : retryInSteps(service, state, body));
+  } catch (error) {
+    if (body.Journal?.Add?.length) unless("too_large", "too_many")(error);
+    throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;
+  }
+}
+
+/** The channels that the change closes and owns. Only the last requests can still have a caller, and an answer that was given stays. */
+function closings({ seen, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
+  const deed = request.verb === "reset" ? "reset" : "retried";
+  const cancels = cancelled.map((id) => ({ Chan: cancelChannel(id), Value: `its parent was ${deed}`, IfOpen: true }));
+  const others = [...cancels, ...(result ? [result] : [])];
+  const own = ownChannels(seen.state.ID);
+  const answers = [...new Set(unanswered)];
+  // A channel that loses its last owner goes after the retention time.
+  const Disown = answers.slice(Math.max(0, answers.length - closedMax + Math.max(others.length, own.length)));
+  const Value = rejection("unanswered", `The run was ${deed} before it answered the request.`);
+  const Close = [...others, ...Disown.map((Chan) => ({ Chan, Value, IfOpen: true }))];
+  return { Own: [...own, ...Disown], ...(Close.length > 0 && { Close }), ...(Disown.length > 0 && { Disown }) };
+}
+
+async function rewrite(
+  service: Service,
+  state: StateOut,
+  patch: PatchBody,
+  { repair, requestId }: Change,
+): Promise<boolean> {
+  const body = await recorded(service, state, patch, repair);
+  const chans = body.Reopen ?? [];
+  const more = chans.slice(0, -reopenedMax);
+  if (more.length > 0 && (await isRepeated(service, state, requestId))) return false;
+  for (const chan of more)
+    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
+  const whole = { ...body, Reopen: chans.slice(-reopenedMax), Force: true };
+  return isAfter(await writeChange(service, state, whole, { requestId, ifVersion: state.Version }), state);
+}
+
+/** Both have the outline of their journal, and the patch has the stored entries and their positions. */
+async function patchOf(service: Service, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
+  const change = journalChange(data, old.journal);
+  if (change === undefined) return { Data: await encodeLike(service, state, writeRun(data)) };
+  const Add: object[] = [];
+  let length = 0;
+  for await (const entry of originals(service, state, change.add)) {
+    length += JSON.stringify(entry).length;
+    if (length > movedLengthMax) throw movesTooMuch(service, state);
+    Add.push(await encodeLike(service, state, entry));
+  }
+  const positionOf = (at: number) => at + storedLength(data.journal.slice(0, at)) - Math.min(at, data.journal.length);
+  const gaps = data.gaps && { gaps: { ...data.gaps, at: positionOf(data.gaps.at) } };
+  return {
+    Data: await encodeLike(service, state, writeRun({ ...data, ...gaps })),
+    Journal: { Keep: positionOf(change.keep), Add },
+  };
+}
+
+function movesTooMuch(service: Service, { ID }: StateOut): Error {
+  const why = `The results that ${ID} got after its failed step are too large to be kept in one request.`;
+  return service.error("too_large", `${why} Retry or fork it from that step: the later steps then run again.`);
+}

@@ -1,0 +1,79 @@
+/**
+ * Reads and changes the limits that programs create for their takes, in the form that the limits of definitions have.
+ */
+import type { BoundOut, LimitTraitOut } from "../../protocol/responses.js";
+import { boundText, type Bound, type LimitKind } from "../../protocol/frozen/limits.js";
+import type { TakeLimitsOut } from "../../protocol/inspection.js";
+import { parseBound, type LimitOut } from "../../protocol/limits.js";
+import { pageMax, statePath } from "../../protocol/paths.js";
+import type { LimitChange } from "./limits.js";
+import type { Service } from "./service.js";
+import { get, looksMax, stateOf, unless } from "./states.js";
+
+export async function listTakeLimits(service: Service): Promise<LimitOut[]> {
+  const all: LimitOut[] = [];
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const asked = get<TakeLimitsOut>(service, "/limits", { limit: pageMax, cursor });
+    // A node of an earlier release lacks the route, and a token may have only the right to the limits of definitions.
+    const page: TakeLimitsOut | undefined = await asked.catch(unless("not_found", "forbidden"));
+    all.push(...(page?.Limits ?? []).map(({ ID, Limit }) => limitOut(ID, Limit)));
+    cursor = page?.Cursor ?? null;
+  }
+  return all;
+}
+
+function limitOut(Name: string, limit: LimitTraitOut): LimitOut {
+  const Keys = Object.entries(limit.Keys ?? {}).map(([Key, own]) => ({ Key, Value: textOf(own) }));
+  const Value = textOf(limit);
+  return { Name, Kind: kindOf(limit), Keyed: false, Value, Declared: Value, Keys, OfTakes: true };
+}
+
+function kindOf({ Period }: BoundOut): LimitKind {
+  return Period === undefined ? "concurrency" : "rate";
+}
+
+function textOf({ Count, Period }: BoundOut): string {
+  return boundText({ count: Count, ...(Period !== undefined && { periodMs: Math.round(Period * 1000) }) });
+}
+
+/** @returns undefined if there is no such limit. @throws `bad_request`, `too_many`, `busy` */
+export async function setTakeLimit(service: Service, name: string, change: LimitChange): Promise<LimitOut | undefined> {
+  for (let looks = 0; looks < looksMax; looks++) {
+    const state = await stateOf(service, name).catch(unless("forbidden", "bad_id"));
+    if (state?.Limit === undefined) return undefined;
+    const Limit = changed(service, name, state.Limit, change);
+    const Rest = change.endsHold ? [{ Limit: name, Key: change.key, For: null }] : undefined;
+    const body = { Amend: true, Limit, Rest };
+    const asked = service.request({ method: "PATCH", path: statePath(name), body, ifVersion: state.Version });
+    if (await asked.catch(unless("version_mismatch", "not_found"))) return limitOut(name, Limit);
+  }
+  throw service.error("busy", `The limit ${name} changes all the time.`);
+}
+
+function changed(service: Service, name: string, limit: LimitTraitOut, { values, key }: LimitChange): LimitTraitOut {
+  const given = Object.entries(values).filter(([, value]) => value !== undefined);
+  if (given.length === 0) return limit;
+  const value = values[kindOf(limit)];
+  // A rate that has no count has no period either, so it may become one again.
+  const [kind, own] = limit.Count === null && given.length === 1 ? (given[0] ?? []) : [kindOf(limit), value];
+  if (own === undefined || given.length > 1)
+    throw service.error("bad_request", `${name} is a ${kindOf(limit)} limit, so give only such a value.`);
+  const others = Object.entries(limit.Keys ?? {}).filter(([one]) => one !== key);
+  if (own === null && key !== undefined) return { ...limit, Keys: Object.fromEntries(others) };
+  if (own === null)
+    throw service.error(
+      "bad_request",
+      `${name} is a limit for takes, and has no definition to return to. Set a value.`,
+    );
+  const bound = parseBound(kind as LimitKind, own);
+  if (bound === undefined) throw service.error("bad_request", `${JSON.stringify(own)} is no value of a ${kind} limit.`);
+  if (key === undefined) return { ...boundOut(bound, limit), Keys: Object.fromEntries(others) };
+  return { ...limit, Keys: Object.fromEntries([...others, [key, boundOut(bound, limit)]]) };
+}
+
+/** A rate that is lifted keeps its period. */
+function boundOut({ count, periodMs }: Bound, before: BoundOut): BoundOut {
+  const lifted = count === null ? before.Period : undefined;
+  const Period = periodMs === undefined ? lifted : periodMs / 1000;
+  return { Count: count, ...(Period !== undefined && { Period }) };
+}

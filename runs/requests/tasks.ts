@@ -1,0 +1,323 @@
+/**
+ * Serves tasks to workers that have only HTTP. runs/rules/task.ts decides what each request stores.
+ */
+import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import { idempotencyKey } from "../format/attempts.js";
+import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
+import { writeRun } from "../format/format.js";
+import { hasForm } from "../../protocol/large-values.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
+import { ownChannels, prefixOf } from "../../protocol/names.js";
+import type { PatchBody } from "../../protocol/requests.js";
+import { taskOp, type DoneData, type Holder } from "../format/run.js";
+import { withMark } from "../../protocol/labels.js";
+import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/runs.js";
+import { writeServes } from "../../protocol/serves.js";
+import { see } from "../views/summary.js";
+import * as rules from "../rules/task.js";
+import type { Attempt, Change, Failed, Task } from "../rules/task.js";
+import type { Service } from "./service.js";
+import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
+import { admitTask, leave, placesIn, readQueue, spentBy, type Queue } from "./task-limits.js";
+import { statePath } from "../../protocol/paths.js";
+
+export interface Poll {
+  /** With its namespace. */
+  readonly queue: string;
+  /** Undefined: all activities of the queue. */
+  readonly serves: readonly string[] | undefined;
+  readonly worker: string;
+  /** The worker knows the forms of protocol/large-values.ts. */
+  readonly readsForms: boolean;
+  /** The worker sends a heartbeat as soon as it has begun a task. */
+  readonly reportsBegin: boolean;
+  readonly waitMs: number;
+  readonly max: number;
+  readonly leaseMs: number;
+  /** Gets the reason why a task that the worker serves is given back. */
+  readonly warn: (warning: string) => void;
+}
+
+type HandOut = StateOut & LeaseOut;
+
+/** A task that was given back waits for a part of its age, so that it neither spins nor waits long for the right worker. */
+const givenBack = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
+/** Hand-outs that one request looks at without finding an attempt. */
+const roundsMax = 100;
+/** A worker that does not report the beginning of its tasks must begin each within this time. */
+const beginWithin = "1s";
+/** The service grants no shorter lease. */
+const leaseMinMs = 1000;
+/** It completes "The activity …", and has no comma, because it goes into a header. */
+const unreadable =
+  "has a large value or bytes in its input. Upgrade its worker: that must read them and poll with Slct-Values: true";
+
+// ---------------------------------------------------------------------------------------------------------------- poll
+
+/** It goes on waiting while all that it gets is ended here, or is for other workers. A warning ends the wait. */
+export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]> {
+  const endMs = service.nowMs() + poll.waitMs;
+  const warnings = new Set<string>();
+  const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
+  for (let round = 0; round < roundsMax; round++) {
+    const wait = Math.max(0, endMs - service.nowMs()) / 1000;
+    const tasks = await apart(service, (one) => pollOnce(one, own, wait));
+    if (tasks === undefined) break;
+    for (const warning of warnings) poll.warn(warning);
+    if (tasks.length + warnings.size > 0) return tasks;
+  }
+  return [];
+}
+
+/** The next wait keeps none of its hand-outs. @returns undefined if there were none */
+async function pollOnce(service: Service, poll: Poll, waitSeconds: number): Promise<TaskOut[] | undefined> {
+  const { queue, serves, max, leaseMs } = poll;
+  const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), max, lease: leaseMs / 1000 };
+  const states = await get<HandOut[]>(service, "/state/poll", { ...query, wait: waitSeconds });
+  if (states.length === 0) return undefined;
+  const known = await readQueue(service, queue);
+  // Another request may end the task at the same time.
+  const taken = states.map((state) => take(service, state, poll, known).catch(unless("lock_error", "not_found")));
+  return (await Promise.all(taken)).filter((task) => task !== undefined);
+}
+
+async function take(service: Service, state: HandOut, poll: Poll, queue: Queue): Promise<TaskOut | undefined> {
+  const { done, run, codec } = see(state) ?? {};
+  if (done) return void (await endAgain(service, state, done));
+  const nowMs = Math.floor(service.nowMs());
+  const task = run && rules.taskIn(state, run, nowMs);
+  if (codec !== undefined) poll.warn("encoded: a task with a codec needs a worker that has the codec");
+  // A workflow can have the name of a queue, and an input like that of a task.
+  if (!run || !task || !(poll.serves?.includes(task.input.activity) ?? task.data.task))
+    return void (await giveBack(service, state));
+  // Only an attempt needs places. A task that ends or sleeps now does that without them.
+  const isDue = "attempt" in rules.begin(task, poll.worker, nowMs);
+  const isUnreadable = isDue && !poll.readsForms && hasForm(task.input.input);
+  const decision = isUnreadable
+    ? await leave(service, task, unreadable)
+    : await admitTask(service, { task, stored: run, isDue }, queue);
+  if (decision.kind === "admitted") {
+    const admitted = rules.taskIn(decision.state, decision.data, nowMs) ?? task;
+    return begin(service, admitted, { poll, nowMs, places: placesIn(decision) });
+  }
+  if (decision.kind === "putBack") return undefined;
+  poll.warn(`${isUnreadable ? "values" : "limited"}: ${encodeURIComponent(task.input.activity)} ${decision.why}`);
+  return void (await giveBack(service, state));
+}
+
+/** A rate keeps its place for the task until the worker has begun, because a late start would come too close to the next ones. */
+async function begin(
+  service: Service,
+  task: Task,
+  { poll, nowMs, places }: { readonly poll: Poll; readonly nowMs: number; readonly places: PatchBody | undefined },
+): Promise<TaskOut | undefined> {
+  const { ID, Lock, LockUntil } = task.state as HandOut;
+  const { activity, input = null } = task.input;
+  const step = rules.begin(task, poll.worker, nowMs);
+  if (!("attempt" in step))
+    return void (await store(service, task, step, { Lock, places }).catch(unless("already_resolved")));
+  const { attempt, checkpoint = places && rules.next(task.data) } = step;
+  const isReserved = places?.Free?.length === 0 && (await service.has("lateSpends"));
+  const late = poll.reportsBegin ? { Spend: undefined } : { SpendAfter: beginWithin };
+  const told = { ...places, ...(isReserved && late) };
+  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...told });
+  const { timeoutMs, heartbeatMs } = rules.limitsOf(task);
+  const held = { ...task, data: checkpoint ?? task.data };
+  const needsDetails = (timeoutMs ?? heartbeatMs ?? checkpoint) !== undefined;
+  const lease = needsDetails
+    ? await extend(service, held, attempt, { Lock, forMs: poll.leaseMs })
+    : { LockUntil, LeaseMs: poll.leaseMs };
+  return {
+    ...{
+      ID,
+      Activity: activity,
+      Input: input,
+      Attempt: attempt.n,
+      IdempotencyKey: idempotencyKey(task.data, { op: taskOp, is: task.is }),
+    },
+    ...{ LastDetails: attempt.details ?? null, Headers: task.data.headers ?? {}, Lock, ...lease },
+    ...(timeoutMs !== undefined && { TimeoutMs: timeoutMs }),
+    ...(heartbeatMs !== undefined && { HeartbeatMs: heartbeatMs }),
+    ...(isReserved && { AwaitsBegin: true }),
+  };
+}
+
+function giveBack(service: Service, { ID, Lock, Results, UpdatedAt }: HandOut): Promise<unknown> {
+  const ageMs = UpdatedAt - (Results[0]?.At ?? UpdatedAt);
+  const delay = Math.min(Math.max(ageMs * givenBack.part, givenBack.minMs), givenBack.maxMs) / 1000;
+  return service.request({ method: "DELETE", path: statePath(ID, "/lock"), query: { delay }, lock: Lock });
+}
+
+/** A result has come after the end, or a retry was cut short after it had opened the result. */
+async function endAgain(
+  service: Service,
+  { ID, Lock, Selects }: StateOut & { Lock: string },
+  { result, failed }: DoneData,
+): Promise<PutAnswerOut> {
+  const Chan = resultChannel(ID);
+  const Close = (await getChannel(service, Chan))?.Closed ? [] : [{ Chan, Value: result }];
+  return patchState(service, ID, { Lock, Cancel: openSelects(Selects), Failed: failed, Close, Own: ownChannels(ID) });
+}
+
+// ------------------------------------------------------------------------------------------------------------ the lease
+
+export interface Heartbeat {
+  readonly lock: string;
+  readonly details: Json | undefined;
+  readonly forMs: number;
+  /** It only extends the lease. The activity stays silent. */
+  readonly isKeepAlive: boolean;
+  /** False while the worker still prepares the attempt, for example by downloading its input. */
+  readonly hasBegun: boolean;
+}
+
+/** @throws `not_found`; `lock_error` if the lease is over, or the attempt has exceeded a limit */
+export async function heartbeat(
+  service: Service,
+  id: string,
+  { lock, details, forMs, isKeepAlive, hasBegun }: Heartbeat,
+): Promise<HeartbeatOut> {
+  const held = await heldTask(service, id, lock);
+  if (held === undefined) throw service.error("lock_error", `This lock does not hold ${id}.`);
+  const { task, attempt, holder, nowMs } = held;
+  const excess = rules.excessOf(task, attempt, nowMs, holder.details);
+  if (excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
+  const heard = { ...attempt, ...(!isKeepAlive && { heardAt: nowMs }), ...(details !== undefined && { details }) };
+  const places = hasBegun ? spentBy(task) : undefined;
+  if (places) await patchState(service, id, { Lock: lock, Hold: true, ...places });
+  const lease = await extend(service, task, heard, { Lock: lock, forMs });
+  const interruption = rules.interruptionOf(task);
+  return { Cancelled: interruption !== undefined, ...(interruption && { Reason: interruption.message }), ...lease };
+}
+
+/** The lease ends with the limits of the attempt, so that the next poll finds it if the worker hangs. */
+async function extend(
+  service: Service,
+  task: Task,
+  attempt: Attempt,
+  { Lock, forMs }: { Lock: string; forMs: number },
+) {
+  const LeaseMs = Math.max(leaseMinMs, Math.min(forMs, Math.ceil(rules.deadlineOf(task, attempt) - service.nowMs())));
+  const body = { Lock, For: LeaseMs / 1000, Details: rules.detailsOf(task, attempt) };
+  const { LockUntil } = await service.request<LeaseOut>({
+    method: "POST",
+    path: statePath(task.state.ID, "/lock"),
+    body,
+  });
+  return { LockUntil, LeaseMs };
+}
+
+interface Held {
+  readonly task: Task;
+  readonly attempt: Attempt;
+  readonly holder: Holder;
+  readonly nowMs: number;
+}
+
+/** Undefined if the lock is not the current one. */
+async function heldTask(service: Service, id: string, lock: string): Promise<Held | undefined> {
+  const { state, run, done } = await seeRun(service, id);
+  const holder = await service.holder?.(id);
+  if (holder?.lock !== lock) return undefined;
+  const task = run && !done && rules.taskIn(state, run, state.UpdatedAt);
+  if (!task) throw service.error("bad_request", `${id} is not a task of an activity.`);
+  const attempt = rules.attemptOf(task, holder.details, holder.worker);
+  return { task, attempt, holder, nowMs: Math.floor(service.nowMs()) };
+}
+
+// ------------------------------------------------------------------------------------------------ the end of an attempt
+
+export type End =
+  | { readonly kind: "complete"; readonly output: Json | undefined }
+  | ({ readonly kind: "fail" } & Failed)
+  | { readonly kind: "release"; readonly hasBegun: boolean };
+
+/**
+ * The lock makes the request ID, so a repetition gets the first answer.
+ * @throws `not_found`; `lock_error` if the lease is over. An attempt that has exceeded a limit is stored as failed first
+ */
+export async function endAttempt(service: Service, id: string, Lock: string, end: End): Promise<TaskEndOut> {
+  const requestId = longFingerprint(`${end.kind} ${Lock}`);
+  for (let looks = 0; looks < looksMax; looks++) {
+    const held = await heldTask(service, id, Lock);
+    if (held === undefined)
+      return answerOf(
+        service,
+        await service.request({ method: "PATCH", path: statePath(id), body: { Lock }, requestId }),
+      );
+    const { task, attempt, holder, nowMs } = held;
+    const excess = end.kind === "fail" ? undefined : rules.excessOf(task, attempt, nowMs, holder.details);
+    const change = excess ? rules.fail(task, attempt, { error: excess }, nowMs) : changeOf(held, end);
+    const places = spentBy(task);
+    const stored = await store(service, task, change, {
+      Lock,
+      places,
+      requestId: excess ? undefined : requestId,
+    }).catch(unless("already_resolved"));
+    if (stored && excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
+    if (stored) return answerOf(service, stored);
+  }
+  throw service.error("busy", `${id} changes all the time.`);
+}
+
+function changeOf({ task, attempt, nowMs }: Held, end: End): Change {
+  switch (end.kind) {
+    case "complete":
+      return rules.complete(task, attempt, end.output, nowMs);
+    case "fail":
+      return rules.fail(task, attempt, end, nowMs);
+    case "release":
+      return rules.release(task, attempt, end.hasBegun, nowMs);
+  }
+}
+
+/** The state of a task that was cancelled is `done` too. */
+async function answerOf(service: Service, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
+  return { ID, Status: Status === "waiting" || Status === "failed" ? Status : (await seeRun(service, ID)).status };
+}
+
+/** @throws `already_resolved` if a result has come since the task was read */
+async function store(
+  service: Service,
+  task: Task,
+  change: Change,
+  { Lock, requestId, places }: { Lock: string; requestId?: string | undefined; places?: PatchBody | undefined },
+) {
+  const { ID, Selects, Labels: own } = task.state;
+  const { data } = change;
+  const Labels = withMark(own, "result" in data ? data.end : data.retries && "retrying");
+  const send = (patch: PatchBody) => {
+    const ask = (body: PatchBody) =>
+      service.request<PutAnswerOut>({ method: "PATCH", path: statePath(ID), body: { ...body, ...places }, requestId });
+    // Cluster version 1 has no labels.
+    return Labels
+      ? ask({ ...patch, Lock, Labels })
+          .catch(unless("not_ready"))
+          .then((answer) => answer ?? ask({ ...patch, Lock }))
+      : ask({ ...patch, Lock });
+  };
+  // The timer of the change is due at once, so the pause must come first.
+  if ("pause" in change)
+    await service.request({ method: "PUT", path: statePath(ID, "/pause"), body: { Reason: change.pause } });
+  if ("add" in change) return send({ ...dataOf(task, change.data), Add: change.add });
+  const { run, ran, ...bare } = change.data;
+  const Chan = resultChannel(ID);
+  const end = { Cancel: openSelects(Selects), Failed: bare.failed, Own: ownChannels(ID), ...dataOf(task, bare) };
+  const closing = { ...end, Close: [{ Chan, Value: bare.result }] };
+  const whole =
+    (run ?? ran) &&
+    (await send({ ...closing, Data: data }).catch(unless("too_large", "too_many", "too_deep", "closed")));
+  // If somebody else has closed the result, the one in the data is the valid one.
+  const stored = whole ?? (await send(closing).catch(unless("closed"))) ?? (await send(end));
+  if (stored.Status !== "pending") return stored;
+  // A cancellation has come during the attempt, and its result keeps the state from ending.
+  const again = await lockState(service, ID, { ifVersion: stored.Version }).catch(
+    unless("lock_error", "version_mismatch", "busy"),
+  );
+  return again ? endAgain(service, again, bare) : stored;
+}
+
+/** A task whose journal the SDK's worker has moved out of its data gets it back. */
+function dataOf({ state }: Task, data: Change["data"]): PatchBody {
+  return { Data: "result" in data ? data : writeRun(data), ...(state.JournalLength && { Journal: { Keep: 0 } }) };
+}

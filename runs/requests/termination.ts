@@ -1,0 +1,154 @@
+/**
+ * Decides what a termination stores and closes. It only reads: end.ts makes the write.
+ */
+import { hasHadWorker } from "../rules/amend.js";
+import type { CaseOut, Json, StateOut } from "../../protocol/responses.js";
+import { endOf, messageIn, replyChannelOf, type End } from "../format/end.js";
+import { markLabel, withMark } from "../../protocol/labels.js";
+import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
+import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
+import { typeOf } from "../../protocol/names.js";
+import { caseOps } from "../format/operation.js";
+import { isOwedMark, owedAt } from "../format/owed.js";
+import { pageMax } from "../../protocol/paths.js";
+import type { CloseItem, PatchBody } from "../../protocol/requests.js";
+import { callerEndedReason, type JournalEntry, type Owed } from "../format/run.js";
+import { isEnd, type Seen } from "../views/summary.js";
+import { terminatedRun } from "../views/timeline.js";
+import type { Service } from "./service.js";
+import { getChannel, journalPages, seeState, stateOf, unless } from "./states.js";
+
+export interface Termination {
+  /** The channels that were still open. */
+  readonly Close: readonly CloseItem[];
+  /** The end without the run, for `Nest` or for a copy of its encoded data. Undefined if the run keeps no timeline. */
+  readonly around: PatchBody | undefined;
+  /** The end with the run as it was read. Undefined also if a codec hides that. */
+  readonly whole: PatchBody | undefined;
+  /** The end that keeps nothing. */
+  readonly bare: PatchBody;
+}
+
+/** Whether a value could leave its channel for the run at any moment. */
+export function awaitsValue({ Selects }: StateOut): boolean {
+  const isForValue = ({ Op, Chan }: CaseOut) => (Op === caseOps.recv || Op === caseOps.send) && !resultOwner(Chan);
+  return Selects.some(({ ID, Cases, Result }) => ID !== cancelSelect && !Result && Cases.some(isForValue));
+}
+
+/** @param isExact the write names the version of the state, so the run has exchanged no other values than these */
+export async function terminationOf(
+  service: Service,
+  seen: Seen,
+  reason: string | undefined,
+  isExact = true,
+): Promise<Termination> {
+  const { state, run, ownId } = seen;
+  const result = {
+    error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
+  };
+  const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
+  const owed = await owedIn(service, seen);
+  const end = { status: "terminated", result, owed, values: valuesOf(seen, isExact) } as const;
+  const Labels = withMark(state.Labels, owed ? "owed" : "terminated", await service.has("debts"));
+  const ran = run && terminatedRun(seen, run, service.nowMs());
+  const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, seen, result))];
+  return {
+    Close: await stillOpen(service, closes),
+    around: run && !ran ? undefined : { Labels, Data: endOf(head, end) },
+    whole: ran && { Labels, Data: endOf(head, { ...end, forTimeline: ran }) },
+    bare: {
+      Labels,
+      Data: endOf(head, { ...end, values: {}, owed: owed && { ...owed, isFinal: true } }),
+      Journal: { Keep: 0 },
+    },
+  };
+}
+
+/** What a rewind must know of the selects and the lease. They end with the run, and its data may be encoded. */
+function valuesOf({ state, space, ownId }: Seen, isExact: boolean): NonNullable<End["values"]> {
+  const own = (chan: unknown) => String(chan).slice(space.length);
+  const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
+  const waits = state.Selects.flatMap(({ ID, Cases }) => Cases.map(({ Chan }) => [own(Chan), ID] as const));
+  const promises = waits.filter(([chan]) => isPromiseOf(ownId, chan));
+  return {
+    ...(exchanged.length > 0 && { unread: exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) }),
+    ...(!isExact && awaitsValue(state) && { mayLackValues: true }),
+    ...(hasHadWorker(state) && { hadWorker: true }),
+    ...(promises.length > 0 && { promises: Object.fromEntries(promises) }),
+  };
+}
+
+/** For `catch`: the end is too large with the run in it. */
+export const unlessTooLarge = unless("too_large", "too_many", "too_deep");
+
+/** It also leaves out the channels of which the token knows nothing: their runs continue. */
+async function stillOpen(service: Service, items: readonly CloseItem[]): Promise<CloseItem[]> {
+  const isOpen = ({ Chan }: CloseItem) => getChannel(service, Chan).then((chan) => !chan?.Closed, unless("forbidden"));
+  const mayClose = await Promise.all(items.map(isOpen));
+  return items.filter((_, at) => mayClose[at]);
+}
+
+/** A compensation has failed while others still run, or a retry has not finished it yet. Its mark is among the last entries. */
+async function owedIn(service: Service, { state, run }: Seen): Promise<Owed | undefined> {
+  let mark = run?.journal?.find(isOwedMark);
+  const from = Math.max(0, (state.JournalLength ?? 0) - pageMax);
+  if (run) for await (const entries of pagesWhileStable(service, state, from)) mark ??= entries.find(isOwedMark);
+  if (mark) return owedAt(mark);
+  const isOwed = run?.retried?.isOwed ?? state.Labels?.[markLabel] === "owed";
+  const message = run ? "its retry was terminated" : "a codec hides its error";
+  return isOwed ? { error: { message } } : undefined;
+}
+
+/** The service closes so many channels in one request. Two are the result and the end of the run. */
+const closesMax = 1022;
+
+/** The messages to an object, and the awaited tasks: those of workers up to 0.3.0 do not listen to the end of their caller. */
+async function dependents(service: Service, seen: Seen, result: object): Promise<CloseItem[]> {
+  const { state, space, ownId } = seen;
+  const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
+  const items: CloseItem[] = [];
+  for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
+    const found = await stateOf(service, child).catch(unless("forbidden"));
+    const task = found && (await seeState(service, found));
+    const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
+    if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
+  }
+  const inbox = inboxChannel(state.ID);
+  const replies = await repliesOf(service, seen);
+  for (const reply of replies) if (reply !== undefined) items.push({ Chan: space + reply, Value: result });
+  if (replies.size > 0 || awaited.some(({ Chan }) => Chan === inbox)) items.unshift({ Chan: inbox });
+  return items.slice(0, closesMax);
+}
+
+/** The channels for the replies to the messages that an object has taken. Undefined stands for those that expect none. */
+async function repliesOf(
+  service: Service,
+  { state, run, space, ownId }: Seen,
+): Promise<ReadonlySet<string | undefined>> {
+  const replies = new Set<string | undefined>();
+  const add = (message: Json | undefined) => {
+    if (replies.size < closesMax) replies.add(replyChannelOf(message));
+  };
+  const addAll = (entries: readonly JournalEntry[]) => {
+    for (const entry of entries) {
+      const message = messageIn(entry, ownId);
+      if (message !== undefined) add(message);
+    }
+  };
+  for (const { Chan, Data } of state.Results) if (Chan === inboxChannel(state.ID)) add(Data);
+  for (const { Chan } of state.AtEnd ?? [])
+    if (isMessage(Chan) && ownerOf(Chan) !== state.ID) replies.add(Chan.slice(space.length));
+  if (!run?.loops) return replies;
+  addAll(run.journal ?? []);
+  for await (const entries of pagesWhileStable(service, state)) addAll(entries);
+  return replies;
+}
+
+/** A loop may drop entries all the time, and that must not keep its run from being terminated. */
+async function* pagesWhileStable(service: Service, state: StateOut, from = 0): AsyncGenerator<readonly JournalEntry[]> {
+  try {
+    yield* journalPages(service, state, from);
+  } catch (error) {
+    unless("version_mismatch")(error);
+  }
+}

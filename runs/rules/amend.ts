@@ -1,0 +1,78 @@
+/**
+ * Decides how a repair changes the steps of an open run, while all its waits go on. runs/requests/repair.ts makes the write.
+ */
+import type { SelectOut, StateOut } from "../../protocol/responses.js";
+import { packRetries, unpackRetries } from "../format/failed-steps.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
+import { caseOps, labelOf } from "../format/operation.js";
+import type { PatchBody, SelectBody } from "../../protocol/requests.js";
+import { retrySelect, type Begun, type LeaseDetails, type LeaseStep, type StoredData } from "../format/run.js";
+
+export interface Amendment {
+  /** Undefined: it stays as it is, and so does the lease. */
+  readonly data?: StoredData | undefined;
+  readonly patch: PatchBody;
+}
+
+/** The steps that the worker of the run has named in its lease, or the last one if nobody holds it. */
+export function leasedSteps({ Holder, LastDetails }: StateOut, run: StoredData): readonly LeaseStep[] {
+  const { hidden, begun = hidden } = (Holder?.Details ?? LastDetails ?? {}) as LeaseDetails;
+  const all: readonly LeaseStep[] = begun instanceof Array ? begun : [];
+  return all.filter(({ turn }) => turn === run.turn);
+}
+
+/** Whether a worker holds the run, or has died with it. */
+export function hasHadWorker({ Status, Attempt = 0 }: StateOut): boolean {
+  return Status === "running" || Attempt > 0;
+}
+
+/** Whether a worker holds the run, and has not told yet which steps it executes. */
+export function isUnreported(state: StateOut, run: StoredData): boolean {
+  return state.Holder !== undefined && !run.begun?.length && leasedSteps(state, run).length === 0;
+}
+
+/** The steps that may have begun and have not ended. @param name with a codec, a lease has only a fingerprint to compare it with */
+export function begunSteps(state: StateOut, run: StoredData, name = ""): Begun[] {
+  const is = labelOf({ kind: "step", name });
+  const leased = leasedSteps(state, run).flatMap((step) => {
+    if ("is" in step) return step;
+    return step.hidden === fingerprint(`${run.seed} ${is}`) ? { op: step.op, is } : [];
+  });
+  return [...new Map([...(run.begun ?? []), ...leased].map((step) => [step.op, step])).values()];
+}
+
+/** With the next turn, no worker continues the run from its memory. The steps of a lease count only for their own turn. */
+export function inNextTurn(state: StateOut, run: StoredData): StoredData {
+  return { ...run, turn: run.turn + 1, begun: begunSteps(state, run) };
+}
+
+export interface Sleeper {
+  readonly op: string;
+  readonly is: string;
+  /** The ID of its timer. Undefined if the state has had no room for that. */
+  readonly timer: string | undefined;
+}
+
+/** The steps that wait for the time of their next attempt. One that waits for a limit is not among them. */
+export function sleepersOf({ Selects }: StateOut, run: StoredData): Sleeper[] {
+  const isTimer = ({ Result, Cases }: SelectOut) => Result === undefined && Cases[0]?.Op === caseOps.time;
+  const timers = new Set(Selects.filter(isTimer).map(({ ID }) => ID));
+  return [...unpackRetries(run)].flatMap(([op, { is, attempts, dueAt }]): Sleeper[] => {
+    const timer = retrySelect(op, attempts);
+    if (timers.has(timer)) return [{ op, is, timer }];
+    return dueAt === undefined ? [] : [{ op, is, timer: undefined }];
+  });
+}
+
+/** Ends the backoff of these steps. */
+export function awakened(state: StateOut, run: StoredData, sleepers: readonly Sleeper[]): Amendment {
+  const atOnce = (ID: string): SelectBody => ({ ID, Cases: [{ Op: caseOps.default }] });
+  const Replace = sleepers.flatMap(({ timer }) => timer ?? []);
+  const untimed = new Set(sleepers.flatMap(({ op, timer }) => (timer === undefined ? op : [])));
+  const patch = { Replace, Add: Replace.map(atOnce) };
+  if (untimed.size === 0) return { patch };
+  // Without a time, a step is due when a worker next gets the run.
+  const retries = unpackRetries(run);
+  for (const [op, { dueAt, ...retry }] of retries) if (dueAt !== undefined && untimed.has(op)) retries.set(op, retry);
+  return { data: { ...inNextTurn(state, run), moreRetries: undefined, ...packRetries(retries) }, patch };
+}

@@ -1,0 +1,147 @@
+/**
+ * The data with which a run continues after a rewind. A worker completes it: sdk/interpreter/complete-retry.ts.
+ */
+import type { ResultOut } from "../../../protocol/responses.js";
+import { keyName } from "../../format/attempts.js";
+import { factsOf, readAs, withFacts } from "../../format/format.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { nameIn } from "../../format/operation.js";
+import { childKeySeed } from "../../format/random.js";
+import {
+  startSelect,
+  type Gaps,
+  type JournalEntry,
+  type Retried,
+  type RunningData,
+  type StoredData,
+} from "../../format/run.js";
+import { shortError } from "../../format/shorten.js";
+import { withVoids } from "../../format/streams.js";
+import { unfinishedIn } from "./children.js";
+import { abortedAgain } from "./dropped-work.js";
+import type { Rewind } from "./rewind.js";
+import { hasFinishedUndoing, isWork, keepsUndoneWork } from "./risks.js";
+import { endOp } from "./rollback.js";
+
+/** What the caller has found out, or brings along. */
+export interface Outside {
+  readonly gaps: Pick<Gaps, "children" | "checks">;
+  /** The values that return to the run, and those that were on their way to it. */
+  readonly received: readonly ResultOut[];
+  readonly nowMs: number;
+  readonly newSeed: () => string;
+  /** See {@link Retried.request}. */
+  readonly request?: string | undefined;
+}
+
+/** The members about work that has not ended, and about the end. */
+const transient = ["retries", "moreRetries", "begun", "waits", "next", "admission", "queued", "interrupted", "undone"];
+/** These belong to the part that a new epoch drops. */
+const ofOldEpoch = ["ended", "partial", "childKeys", "keyOwners"];
+
+export function rewoundData(plan: Rewind, outside: Outside): RunningData {
+  const { data: old, way, journal, loops, at, startsOver } = plan;
+  const retried = retriedOf(plan, outside);
+  const dropped = way === "repeat" ? [...transient, ...ofOldEpoch] : transient;
+  const kept = Object.fromEntries(Object.entries(old).filter(([name]) => !dropped.includes(name)));
+  const defersFrom = defersFromAfter(plan, retried.keys);
+  const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
+  const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
+  const repeated = new Set(abortedAgain(plan));
+  const aborted = old.aborted?.filter((step) => !repeated.has(step));
+  return {
+    ...withFacts(kept as unknown as RunningData, { isExtended: true }),
+    ...(startsOver && { seed: outside.newSeed() }),
+    ...(way === "repeat" && keysOfTasks(plan)),
+    ...(way === "compensate" && { minRelease: old.minRelease ?? "0.4" }),
+    ...(needsNewWorker && { minRelease: "0.5" }),
+    ...(journal.length === 0 && { older: undefined }),
+    ...(old.streams && { publishing: { ...old.publishing, voids: voidsOf(plan) } }),
+    // With the next turn, no worker continues the run from its memory.
+    turn: old.turn + 1,
+    // The schema has refused the input, and a replay would not check it again.
+    journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
+    loops,
+    received: outside.received,
+    aborted: aborted?.length ? aborted : undefined,
+    defersFrom,
+    retried,
+    gaps: { at, ...outside.gaps, ...(plan.request.dropsSignals && { dropsSignals: true }) },
+  };
+}
+
+/** A task whose start stays may have to start again, now or after a later failure. It must not get the keys of the new epoch then. */
+function keysOfTasks({ data, journal }: Rewind): Pick<RunningData, "childKeys" | "minRelease"> {
+  const tasks = new Set(unfinishedIn(data.seed, journal).flatMap(({ op, isTask }) => (isTask ? op : [])));
+  const keysOf = (start: JournalEntry) =>
+    data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, start), data.retried?.keys) };
+  const keys = journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
+  return keys.length > 0 ? { childKeys: Object.fromEntries(keys), minRelease: data.minRelease ?? "0.4" } : {};
+}
+
+/** The timeline shows it in place of the failure that a retry removes. */
+const resetError = { message: "the run was reset", code: "reset" };
+
+function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
+  const { seen, data, way, startsOver } = plan;
+  const { round = 0, keys = 0, forkOf, scheduledAt } = data.retried ?? {};
+  const isReset = plan.request.verb === "reset";
+  const failure = seen.done && "error" in seen.done.result ? seen.done.result.error : undefined;
+  return {
+    round: round + 1,
+    // A run that starts over gets its new keys from a new seed.
+    keys: way === "repeat" && !startsOver ? round + 1 : keys,
+    at: nowMs,
+    attempts: data.lastAttempt ?? 0,
+    error: isReset || !failure ? resetError : shortError(failure),
+    ...(request !== undefined && { request }),
+    ...present({ forkOf, scheduledAt }),
+    ...(way === "compensate" && { isOwed: true }),
+    ...(isReset && { step: stepOf(plan) }),
+  };
+}
+
+/** The name of the step to which a reset goes back. */
+export function stepOf({ data, request: { from }, removed, open }: Rewind): string | undefined {
+  if (from === endOp && data.gaps) return data.retried?.step ?? from;
+  const entry = [...removed.slice(0, 1), ...open].find(({ op }) => op === from);
+  return (entry && nameIn(entry.is)) ?? from;
+}
+
+/** A compensation that has executed stays finished. With the work before the point, an earlier decision about that stays too. */
+function defersFromAfter(plan: Rewind, epoch: number): number | undefined {
+  if (keepsUndoneWork(plan) && hasFinishedUndoing(plan)) return epoch;
+  const keepsWork = plan.way !== "repeat" || (!plan.startsOver && plan.journal.some(isWork));
+  return keepsWork ? plan.data.defersFrom : undefined;
+}
+
+/** The code may take another way now, so readers of its streams cannot count on new attempts of the dropped steps. */
+function voidsOf({ data, way, removed, loops }: Rewind) {
+  const voided = removed.filter((entry) => readAs(entry, "step", "loop") && !(entry.op in loops)).map(({ op }) => op);
+  // A step that has published and not ended has no entry in the journal.
+  const unfinished = way === "repeat" ? Object.keys(data.publishing?.steps ?? {}) : [];
+  return withVoids(data.publishing?.voids, Object.keys(data.streams ?? {}), [...voided, ...unfinished]);
+}
+
+/** @param old the run before its reset */
+export function inVersion<Data extends StoredData>(data: Data, old: StoredData, version = old.version): Data {
+  const writtenBy = old.gaps?.version ?? old.version;
+  if (version === writtenBy) return { ...data, version };
+  if (factsOf(data).isUnpinned) return { ...withFacts(data, { isUnpinned: false }), version };
+  return { ...data, version, ...(data.gaps && { gaps: { ...data.gaps, version: writtenBy } }) };
+}
+
+/**
+ * Leaves the timeout to the worker that continues the run, unless its start has had its own. That worker has the definition.
+ * @param isMoved the run continues in another version, so the old timeout must not end it before a worker has seen it
+ */
+export function withTimeoutOfDefinition<Data extends StoredData>(data: Data, isMoved: boolean): Data {
+  const { timeoutFrom, timeoutMs, defaults = [] } = data;
+  const isOpen = timeoutFrom === undefined ? isMoved && timeoutMs === undefined : timeoutFrom === "definition";
+  if (!isOpen || data.task) return data;
+  return {
+    ...data,
+    defaults: [...new Set([...defaults, "timeout" as const])],
+    ...(isMoved && { timeoutMs: undefined }),
+  };
+}

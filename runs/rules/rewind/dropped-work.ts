@@ -1,0 +1,115 @@
+/**
+ * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
+ */
+import { hasHadWorker, leasedSteps } from "../amend.js";
+import { readAs } from "../../format/format.js";
+import { isInboxOf } from "../../../protocol/names.js";
+import { caseOps, labelOf, stepNameIn } from "../../format/operation.js";
+import type { AbortedStep, JournalEntry, LoopFrame, PastEntry, Received } from "../../format/run.js";
+import type { Rewind } from "./rewind.js";
+import { exchangeIn, receivedByLoops, withFailedIterations } from "./values.js";
+
+/** The steps that the code has aborted after they had begun, and that it now asks for again. */
+export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
+  const kept = new Set(journal.map(({ op }) => op));
+  const settled = new Set(way === "continue" ? data.ended?.map(({ op }) => op) : []);
+  const repeats = ({ op, after }: AbortedStep) => !kept.has(op) && !kept.has(after) && !settled.has(op);
+  return way === "compensate" ? [] : (data.aborted ?? []).filter(repeats);
+}
+
+export interface OpenStep {
+  readonly op: string;
+  /** With a codec, the lease that tells of a step hides its name. */
+  readonly name: string | undefined;
+  /** It has a result that the journal lacks, for example because the code has met a bug with that. */
+  readonly hasResult: boolean;
+}
+
+/** The steps that have no entry, and execute again. A run that continues gets the outcomes that it has kept of them. */
+export function openSteps({ seen, data, open, way }: Rewind): OpenStep[] {
+  const recorded = new Set(data.journal.map(({ op }) => op));
+  const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
+  const leased = leasedSteps(seen.state, data).filter(({ op }) => !recorded.has(op));
+  const names = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
+  for (const { op, is } of open) if (stepNameIn(is) !== undefined) names.set(op, stepNameIn(is));
+  const again = [...names].filter(([op]) => way === "repeat" || !ended.has(op));
+  return again.map(([op, name]) => ({ op, name, hasResult: readAs(ended.get(op), "step")?.result !== undefined }));
+}
+
+/** A step can begin without a write. So a worker that holds the run, or has died with it, may be in one of which nothing tells. */
+export function mayHideStep(plan: Rewind): boolean {
+  const { state, done } = plan.seen;
+  const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
+  return (hadWorker && openSteps(plan).length === 0) || mayHideAbortedStep(plan);
+}
+
+/** A worker up to 0.4 has kept nothing of the steps that the failure of a loop or a map has aborted. Its entries have no `now`. */
+function mayHideAbortedStep({ data: { journal }, way }: Rewind): boolean {
+  const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
+  const hasAborted = (entry: JournalEntry) =>
+    readAs(entry, "loop")?.failedIteration ?? (hasMap && readAs(entry, "step")?.error);
+  return way === "repeat" && journal.some((entry) => entry.now === undefined && hasAborted(entry));
+}
+
+/**
+ * The running loops that may begin again. Only the worker finds out whether the code reaches a loop of another branch before the
+ * point. So this has each loop that has nothing in the part that stays, and that did not begin before the point.
+ */
+export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
+  const { data, journal, removed, loops, way } = plan;
+  const [first] = removed;
+  if (way !== "repeat") return new Map();
+  const pointMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
+  const stays = (loop: string, { t = Infinity }: LoopFrame) => {
+    if (!(loop in loops)) return false;
+    return !first || t < pointMs || [...journal, first].some(({ op }) => op.startsWith(`${loop}@`));
+  };
+  const frames = { ...reenteredLoops(plan), ...data.loops, ...loops };
+  return new Map(Object.entries(frames).filter(([op, frame]) => !stays(op, frame)));
+}
+
+/** The frames of the failed loops that the plan has replaced with their last iterations. */
+function reenteredLoops({ data, journal, removed, undoing }: Rewind): Record<string, LoopFrame> {
+  const whole = new Set(withFailedIterations([...journal, ...removed, ...undoing]).map(({ op }) => op));
+  const frames = withFailedIterations(data.journal).flatMap((entry) => {
+    const failed = readAs(entry, "loop")?.failedIteration;
+    return failed && !whole.has(entry.op) ? Object.entries({ [entry.op]: failed.frame, ...failed.loops }) : [];
+  });
+  return Object.fromEntries(frames);
+}
+
+/** The loops that certainly begin again, both running and ended ones, by their operations. */
+export function repeatedLoops(plan: Rewind): Map<string, Received> {
+  const { removed, undoing, loops, way } = plan;
+  const point = removed[0]?.op ?? "";
+  const running = [...droppedLoops(plan)].filter(([op]) => !(op in loops) || follows(op, point));
+  const ended = way === "repeat" ? receivedByLoops(withFailedIterations([...removed, ...undoing])) : [];
+  return new Map([...running, ...ended]);
+}
+
+export function isInside(op: string, loops: ReadonlyMap<string, unknown>): boolean {
+  return [...loops.keys()].some((loop) => op.startsWith(`${loop}@`));
+}
+
+/** The dropped starts of children. Of those in finished iterations, it has the ones that the timeline still shows. */
+export function droppedStarts(plan: Rewind): JournalEntry[] {
+  const loops = repeatedLoops(plan);
+  const past = (plan.data.past?.entries ?? []).filter(({ op }) => isInside(op, loops)) as JournalEntry[];
+  return withFailedIterations([...past, ...plan.removed, ...plan.undoing]).filter(({ child }) => child !== undefined);
+}
+
+/** Whether the branch of `point` asks for `op`, or for the operation around it, after `point`. */
+function follows(op: string, point: string): boolean {
+  const branch = point.slice(0, point.lastIndexOf(".") + 1);
+  return op.startsWith(branch) && Number.parseInt(op.slice(branch.length)) > Number(point.slice(branch.length));
+}
+
+/** Workers up to 0.4 have not noted what the finished iterations of a loop have received. The timeline has their last signals. */
+export function unnotedSignals({ seen, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
+  const unnoted = new Map([...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined));
+  const isSignal = (entry: PastEntry) => {
+    const exchange = readAs(entry, "wait") && exchangeIn(entry as JournalEntry);
+    return exchange?.Op === caseOps.recv && isInboxOf(seen.ownId, String(exchange.Chan));
+  };
+  return data.past?.entries.filter((entry) => isInside(entry.op, unnoted) && isSignal(entry)).length ?? 0;
+}

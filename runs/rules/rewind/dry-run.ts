@@ -1,0 +1,141 @@
+/**
+ * Tells a person what a rewind repeats, with the keys that it uses for that.
+ */
+import { errorOf, isInternalStep, readAs } from "../../format/format.js";
+import { isPrivateTo } from "../../../protocol/names.js";
+import { caseOps, stepNameIn } from "../../format/operation.js";
+import { recordsOf, type Draft } from "../../views/records.js";
+import { marks, type JournalEntry } from "../../format/run.js";
+import type { AgainOut } from "../../../protocol/runs.js";
+import { abortedAgain, droppedLoops, openSteps } from "./dropped-work.js";
+import { beganMs, type Rewind } from "./rewind.js";
+import { exchangeIn, withFailedIterations } from "./values.js";
+
+/** What the dry run needs to know of the children, by their IDs with the namespace. */
+export interface ChildNotes {
+  /** The children that were cancelled with the failure, or have failed, and that continue or start again. */
+  readonly resumed: ReadonlyMap<string, Pick<AgainOut, "Status" | "Keys">>;
+  /** The children of the dropped part that stay, because the code has given them their IDs. */
+  readonly named: ReadonlySet<string>;
+}
+
+/** `maybe` is work that executes again only if the code did it because of the failure, or gives a child another ID. */
+export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"again" | "maybe", AgainOut[]> {
+  const { removed, journal, at } = plan;
+  const dropped = rowsOf(plan, removed);
+  const awaited = new Set(dropped.map(({ Child }) => Child));
+  const starts = rowsOf(
+    plan,
+    journal.filter(({ child }) => child !== undefined),
+  );
+  const cancelled = starts.flatMap((start): AgainOut[] => {
+    const child = awaited.has(start.Child) ? undefined : resumed.get(start.Child ?? "");
+    return child ? [{ ...start, Kind: "call", Status: child.Status }] : [];
+  });
+  const stays = ({ Kind, Child = "" }: AgainOut) => Kind === "spawn" && named.has(Child);
+  const withKeys = (row: AgainOut): AgainOut => {
+    const child = row.Kind === "call" ? resumed.get(row.Child ?? "") : undefined;
+    return child ? { ...row, Keys: child.Keys } : row;
+  };
+  // What began before the first failure ended did not follow from it.
+  const { t = -Infinity, ms = 0 } = removed[0] ?? {};
+  const later = journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= t + ms);
+  const followed = rowsOf(plan, later).filter(({ Kind, Child = "" }) => Kind !== "call" && !resumed.has(Child));
+  return {
+    again: [...dropped.filter((row) => !stays(row)), ...cancelled, ...unrecordedRows(plan)].map(withKeys),
+    maybe: [...followed, ...dropped.filter(stays)],
+  };
+}
+
+function keysOf({ way }: Rewind): AgainOut["Keys"] {
+  return way === "repeat" ? "new" : "same";
+}
+
+/** A worker and the caller of a repair have different clocks. */
+const clockMarginMs = 1000;
+
+/** A reset or a fork may have kept a failed step from before its point. That step executes again with a key of the new epoch. */
+function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): boolean {
+  if (!retried?.keys || !readAs(entry, "step") || entry.epoch === retried.keys) return false;
+  // Workers up to 0.4 note neither the epoch nor `now`. Their step is older if it began before the last repair.
+  return entry.now !== undefined || (entry.t ?? Infinity) + clockMarginMs < retried.at;
+}
+
+function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
+  const { seen, journal } = plan;
+  const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
+  const starts = new Map(spawns.map((record) => [record.Child, record]));
+  // A step that the timeline hides runs again like any other.
+  const records = entries.flatMap((entry) => recordsOf(entry, seen, isInternalStep));
+  const started = new Set(records.flatMap(({ Kind, Child }) => (Kind === "spawn" && Child) || []));
+  const sends = new Set(
+    withFailedIterations(entries).flatMap((entry) => (sendsOut(seen.ownId, entry) ? entry.op : [])),
+  );
+  const isRepeated = ({ Op, Kind, Status, Child = "" }: Draft) => {
+    if (Kind === "call") return Status !== "completed" && !started.has(Child);
+    return Kind === "step" || Kind === "spawn" || Kind === "loop" || sends.has(Op);
+  };
+  const earlier = new Set(entries.flatMap((entry) => (isOfEarlierEpoch(plan, entry) ? entry.op : [])));
+  return records.filter(isRepeated).map(({ Kind, Status, Child, ...own }) => {
+    // As in the timeline, a call has the operation and the name of its start.
+    const { Op, Name } = (Kind === "call" && starts.get(Child)) || own;
+    const names = { ID: seen.state.ID, Op, Kind, ...(Name !== undefined && { Name }) };
+    return { ...names, Status, ...(Child && { Child }), Keys: earlier.has(Op) ? "new" : keysOf(plan) };
+  });
+}
+
+function sendsOut(id: string, entry: JournalEntry): boolean {
+  const exchange = exchangeIn(entry);
+  return exchange?.Op === caseOps.send && !isPrivateTo(id, String(exchange.Chan));
+}
+
+function unrecordedRows(plan: Rewind): AgainOut[] {
+  const { seen, removed, unkept } = plan;
+  const row = (Op: string, Status: AgainOut["Status"], what: Pick<AgainOut, "Kind" | "Name">): AgainOut => {
+    return { ID: seen.state.ID, Op, ...what, Status, Keys: keysOf(plan) };
+  };
+  const step = (Name: string | undefined) => ({ Kind: "step", ...(Name !== undefined && { Name }) }) as const;
+  const recorded = new Set([...withFailedIterations(removed), ...plan.open].map(({ op }) => op));
+  const aborted = abortedAgain(plan).filter(({ op }) => !recorded.has(op));
+  const loops = [...droppedLoops(plan)].filter(([, { n }]) => n > 0);
+  return [
+    ...loops.map(([op]) => row(op, "running", { Kind: "loop" })),
+    ...unkept.map(({ op }) => row(op, "failed", { Kind: "loop" })),
+    ...aborted.map(({ op, is }) => row(op, "cancelled", step(stepNameIn(is)))),
+    ...openSteps(plan).map(({ op, name, hasResult }) => row(op, hasResult ? "completed" : "running", step(name))),
+  ];
+}
+
+// ------------------------------------------------------------------------------------------------------------ warnings
+
+const compensatesNothing = "A reset compensates nothing, and the steps run again with new idempotency keys.";
+
+/** About the run that the user has named. */
+export function warningsAbout(plan: Rewind): string[] {
+  if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
+  return plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
+}
+
+/** The journal has the steps in the order of their ends, and a reset drops all behind its point. */
+function parallelWarning({ removed: [first, ...later] }: Rewind): string[] {
+  const endMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
+  const step = later.find((entry) => readAs(entry, "step")?.result && beganMs(entry) < endMs);
+  if (step === undefined) return [];
+  return [
+    `Steps of other items or branches that have ended later run again too, such as ${stepNameIn(step.is)} (${step.op}).`,
+  ];
+}
+
+/** The user may expect that a retry repeats a failure which the code has caught. But it helps only if the code was corrected. */
+function handledWarning({ seen, journal, removed, calls }: Rewind): string[] {
+  const repeatsNothing = calls.length === 0 && removed.every(({ op }) => op === marks.failed);
+  const handled = repeatsNothing && journal.findLast(errorOf);
+  if (!handled) return [];
+  const name = stepNameIn(handled.is);
+  const what = name === undefined ? `operation ${handled.op}` : handled.is;
+  const example = name === undefined ? "" : `, such as ${JSON.stringify(name)}`;
+  return [
+    `The retry of ${seen.state.ID} repeats no step: its code has caught the failure of ${what}, and has thrown another error. ` +
+      `Unless you have corrected the code, it fails again. To repeat a step or call, name it in "from"${example}.`,
+  ];
+}

@@ -1,0 +1,182 @@
+/**
+ * Decides with what a fork begins: the input and the seed of another run, and what a rewind keeps of its journal.
+ *
+ * With the same seed a replay gives the same random numbers and the same IDs of children. A random epoch gives all that follows
+ * new idempotency keys, IDs and random numbers.
+ */
+import { closedChannelOf, factsOf, formatFor, readAs } from "../../format/format.js";
+import { resultOwner } from "../../../protocol/frozen/names.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { isPrivateTo, ownerOf, promiseOpIn, typeOf } from "../../../protocol/names.js";
+import { labelOf, labelOfBodies, parseLabel, type CaseShape } from "../../format/operation.js";
+import type { JournalEntry, PastEntry, RunningData } from "../../format/run.js";
+import { timeInKey } from "../../format/schedule-keys.js";
+import { isSpillEntry } from "../../format/spill.js";
+import { withTimeoutOfDefinition } from "./data.js";
+import type { Rewind } from "./rewind.js";
+import { cutShortText, isWork } from "./risks.js";
+import { withFailedIterations } from "./values.js";
+
+export interface Fork {
+  /** Without its namespace. */
+  readonly id: string;
+  readonly version: string | undefined;
+  readonly request: string;
+  readonly nowMs: number;
+  /** 32 hex digits. */
+  readonly random: string;
+  /** The cluster lets a worker correct the timeout of a run. */
+  readonly hasDefinitions: boolean;
+}
+
+/** @returns the data of the new run, or why there can be none */
+export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
+  const { seen, data: old, journal, loops, open } = plan;
+  const { from } = plan.request;
+  const { state, ownId } = seen;
+  const { version = old.version, request, nowMs, random } = fork;
+  const kept = journal.filter((entry) => !isSpillEntry(entry));
+  const obstacle = obstacleIn(kept, [...old.journal, ...open, ...waitsLeftLater(plan)], ownId);
+  if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
+  const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs, timeoutFrom } = old;
+  // Its epoch is later than those of the entries that it copies.
+  const round = (old.retried?.round ?? 0) + Number.parseInt(random.slice(0, 8), 16) + 1;
+  const { isUnpinned = false, isApart = false } = factsOf(old);
+  const format = formatFor({
+    isExtended: true,
+    isUnpinned: isUnpinned && fork.version === undefined,
+    isApart: isApart && kept.length > 0,
+  });
+  const ofJournal = kept.length === 0 ? {} : { keepsDates, minRelease: old.minRelease, older: old.older };
+  const optional = present({ task, none, dates, raw, refusedValue, headers, timeoutMs, timeoutFrom, ...ofJournal });
+  const writtenBy = old.gaps?.version ?? old.version;
+  const isMoved = kept.length > 0 && version !== writtenBy;
+  const gaps = { at: kept.length, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
+  const hasLoops = Object.keys(loops).length > 0;
+  const scheduledAt = timeInKey(fork.id) === undefined ? (timeInKey(ownId) ?? old.retried?.scheduledAt) : undefined;
+  const data: RunningData = {
+    ...format,
+    process: old.process,
+    version,
+    request,
+    seed: kept.length === 0 ? random : seed,
+    input,
+    turn: 0,
+    ...optional,
+    ...(kept.some(isWork) && { defersFrom: round, minRelease: "0.5" }),
+    ...(scheduledAt !== undefined && { minRelease: "0.5" }),
+    journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
+    retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
+    ...(hasLoops && { loops }),
+    // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
+    ...((hasLoops || kept.length > 0) && { gaps }),
+  };
+  return fork.hasDefinitions ? withTimeoutOfDefinition(data, version !== old.version) : data;
+}
+
+/** @param forkId with its namespace */
+export function forkWarnings(plan: Rewind, forkId: string): string[] {
+  const { seen, hasCompensated } = plan;
+  const isCutShort = hasCompensated && seen.status === "terminated";
+  return [...(isCutShort ? [cutShortText(seen.state.ID)] : []), ...promiseWarnings(plan, forkId)];
+}
+
+/** Promises that one answer names. */
+const promiseWarningsMax = 10;
+
+/**
+ * A fork has its own ID for each promise. If it skips the work that has handed out the ID of the original, nobody knows the new one.
+ * That is no refusal, because the code can also show the ID in its variables.
+ * @param forkId with its namespace
+ */
+function promiseWarnings({ seen, journal, removed, open, loops }: Rewind, forkId: string): string[] {
+  const settled = new Set(journal.map(closedChannelOf));
+  const waits = [...withFailedIterations(removed), ...open];
+  const awaited = new Set(waits.flatMap(({ is }) => casesIn(is).map(({ Chan }) => String(Chan))));
+  const skipped = [...journal.map(({ op }) => op), ...Object.keys(loops)];
+  const unknown = [...awaited].filter((chan) => {
+    const made = promiseOpIn(seen.ownId, chan);
+    return made !== undefined && !settled.has(chan) && skipped.some((op) => comesAfter(op, made));
+  });
+  return unknown.slice(0, promiseWarningsMax).map((chan) => {
+    const own = forkId.slice(seen.space.length) + chan.slice(seen.ownId.length);
+    return (
+      `${forkId} has its own promise ${own}, but skips steps that may have handed out the ID. ` +
+      `Resolve or reject this ID yourself, or fork from the step that hands it out.`
+    );
+  });
+}
+
+/** Whether the scope of `earlier` has asked for `op` later, or for the branch or loop that has it. */
+function comesAfter(op: string, earlier: string): boolean {
+  const scope = earlier.slice(0, earlier.lastIndexOf(".") + 1);
+  return op.startsWith(scope) && Number.parseInt(op.slice(scope.length)) > Number(earlier.slice(scope.length));
+}
+
+/** The waits that were open at the point, and have no entries because a failure or a cancellation has ended them. */
+function waitsLeftLater({ data, journal, removed: [point] }: Rewind): PastEntry[] {
+  if (point?.t === undefined) return [];
+  const beganMs = point.t;
+  const endOf = ({ t = 0, ms = 0 }: PastEntry) => t + ms;
+  const recent = journal.filter((entry) => readAs(entry, "wait", "step", "loop") && endOf(entry) >= beganMs);
+  // The times do not order what has happened during the step. But a branch that has given up a wait has an entry for the reason.
+  const wasGivenUp = (wait: PastEntry) => {
+    const branch = branchBeside(wait.op, point.op);
+    return endOf(wait) <= endOf(point) && recent.some(({ op }) => `${op}.`.startsWith(`${branch}.`));
+  };
+  const left = data.past?.entries.filter((entry) => readAs(entry, "left")) ?? [];
+  return left.filter((wait) => endOf(wait) >= beganMs && !wasGivenUp(wait));
+}
+
+/** The largest scope that has `op` and does not have `other`, or else `op` itself. */
+function branchBeside(op: string, other: string): string {
+  const parts = op.split(".");
+  const otherParts = other.split(".");
+  const firstDifference = parts.findIndex((part, at) => part !== otherParts[at]);
+  return parts.slice(0, firstDifference + 1).join(".");
+}
+
+/** What the fork would need of the original, and cannot share with it. */
+function obstacleIn(kept: readonly JournalEntry[], all: readonly PastEntry[], id: string): string | undefined {
+  const awaited = (entries: readonly PastEntry[]) =>
+    new Set(entries.flatMap(({ is }) => casesIn(is).flatMap(({ Chan }) => resultOwner(Chan) ?? [])));
+  const [ended, needed] = [new Set(kept.flatMap(childEndedBy)), awaited(all)];
+  const started = kept.flatMap(({ is, child }) => {
+    const operation = parseLabel(is);
+    return operation?.kind === "spawn" ? [{ type: operation.name, child }] : [];
+  });
+  for (const { type, child } of started) {
+    // Workers up to 0.2 do not record the ID, so only the numbers can be compared.
+    const isOpen = child
+      ? !ended.has(child) && needed.has(child)
+      : started.filter((one) => one.type === type).length > [...ended].filter((one) => typeOf(one) === type).length;
+    if (isOpen) return `its child ${child ?? type} has not ended there`;
+  }
+  for (const { is } of kept) {
+    const operation = parseLabel(is);
+    if (operation && "chan" in operation && isPrivateTo(id, operation.chan))
+      return `it has changed its own channel ${operation.chan} before`;
+  }
+  return undefined;
+}
+
+function childEndedBy(entry: JournalEntry): string | never[] {
+  const wait = readAs(entry, "wait");
+  return (wait?.isClosed ? resultOwner(casesIn(entry.is)[wait.case]?.Chan) : undefined) ?? [];
+}
+
+function casesIn(label: string): readonly CaseShape[] {
+  const operation = parseLabel(label);
+  return operation?.kind === "select" ? operation.cases : [];
+}
+
+/** The code names its own channels after its ID. The input of a child may have the ID too, so it is no longer compared. */
+export function renamed(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
+  const own = <T>(chan: T): T | string =>
+    typeof chan === "string" && ownerOf(chan) === oldId ? newId + chan.slice(oldId.length) : chan;
+  const operation = parseLabel(entry.is);
+  if (operation?.kind === "select")
+    return { ...entry, is: labelOfBodies(operation.cases.map(({ Op, Chan }) => ({ Op, Chan: own(Chan) }))) };
+  if (operation && "chan" in operation) return { ...entry, is: labelOf({ ...operation, chan: own(operation.chan) }) };
+  return Object.fromEntries(Object.entries(entry).filter(([member]) => member !== "given")) as unknown as JournalEntry;
+}

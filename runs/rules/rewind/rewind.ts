@@ -1,0 +1,220 @@
+/**
+ * The one way back. A retry, a settlement, a reset and a fork all send a run back to a point, and this file decides what it keeps.
+ *
+ * | request                           | the point                   | the way      |
+ * | --------------------------------- | --------------------------- | ------------ |
+ * | retry, settle                     | the failure                 | `continue`   |
+ * | retry of a run that owes          | the failed compensation     | `compensate` |
+ * | retry of one that has compensated | its first step              | `repeat`     |
+ * | retry with `from`, reset, fork    | the step that the user names | `repeat`     |
+ *
+ * The other files of this folder say what follows from that: values.ts and children.ts for what lies outside the journal,
+ * risks.ts for the refusals, dry-run.ts for the answer, and data.ts for what is stored. runs/rewind.ts makes the requests.
+ */
+import { unpackRetries } from "../../format/failed-steps.js";
+import { errorOf, isOperation, readAs } from "../../format/format.js";
+import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { inboxChannel, isMessage } from "../../../protocol/names.js";
+import { caseOps, labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
+import { isOwedMark, owedBy, planCompensation } from "../../format/owed.js";
+import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type StoredData } from "../../format/run.js";
+import type { Seen } from "../../views/summary.js";
+import { casesOf } from "../../views/timeline.js";
+import { isNamed, noSuchPoint } from "./points.js";
+import { endOp, rollBack, type Rollback } from "./rollback.js";
+import { exchangeIn } from "./values.js";
+
+export interface RewindRequest {
+  readonly verb: "retry" | "settle" | "reset" | "fork";
+  /** An operation, the name of a step or a called run, `start` or `end`. Without it, a fork begins at the start. */
+  readonly from?: string | undefined;
+  readonly dropsSignals?: boolean | undefined;
+}
+
+export interface Rewind extends Rollback {
+  readonly seen: Seen;
+  /** The run before the rewind, with its journal or the outline of that. */
+  readonly data: RunningData;
+  readonly request: RewindRequest;
+  /**
+   * - `continue`: finished work stays, and the rest keeps its idempotency keys.
+   * - `compensate`: only the failed compensations execute again, with the same keys.
+   * - `repeat`: all behind the point is dropped, and a new epoch begins.
+   */
+  readonly way: "continue" | "compensate" | "repeat";
+  /** The run repeats because it has compensated its work, and nobody has named a step. */
+  readonly startsOver: boolean;
+  readonly hasCompensated: boolean;
+  /** The entries of its compensations, if it drops them. */
+  readonly undoing: readonly JournalEntry[];
+  /** The steps and waits whose outcomes the code has not got, as entries without one. */
+  readonly open: readonly JournalEntry[];
+}
+
+/** @param data with its journal, or the outline of that. @returns the plan, or why the run cannot go back */
+export function rewind(seen: Seen, data: RunningData, request: RewindRequest): Rewind | string {
+  const open = openEntriesOf(seen, data);
+  const undoing = behindUndo(data.journal);
+  // A run that has ended by itself has no open work. In the others, that may be the first compensation.
+  const isCutShort = seen.done === undefined || seen.status === "terminated";
+  const hasCompensated =
+    seen.done?.run?.undone ?? behindUndo([...data.journal, ...(isCutShort ? open : [])]).length > 0;
+  const common = { seen, data, request, open, hasCompensated, startsOver: false, undoing: [] };
+  const owed = seen.done && planCompensation(data, seen.done);
+  const isRetry = request.verb === "retry" || request.verb === "settle";
+  if (owed && isRetry) return objectionToCompensating(common, owed) ?? { ...common, ...owed, way: "compensate" };
+
+  if (isRetry && request.from === undefined) {
+    if (!hasCompensated) return { ...common, ...toFailure(seen, data, request), way: "continue" };
+    return { ...common, ...toFirstStep(data, request), undoing, way: "repeat", startsOver: true };
+  }
+  const rollback = objectionToRepeating(common) ?? toStep(common);
+  return typeof rollback === "string" ? rollback : { ...common, ...rollback, undoing, way: "repeat" };
+}
+
+type Given = Pick<Rewind, "seen" | "data" | "request" | "open">;
+
+/** The operations behind the mark `undo`. */
+function behindUndo(journal: readonly JournalEntry[]): JournalEntry[] {
+  const at = journal.findIndex(({ op }) => op === marks.undo);
+  return at < 0 ? [] : journal.slice(at).filter(({ op }) => isOperation(op));
+}
+
+/** Open steps and waits get entries, so that `from` can name them. */
+function openEntriesOf(seen: Seen, data: RunningData): JournalEntry[] {
+  const { journal, begun = [], ended = [], past } = data;
+  const recorded = new Set(journal.map(({ op }) => op));
+  const waits = seen.state.Selects.map((select) => ({ op: select.ID, is: labelOfBodies(casesOf(select, seen)) }));
+  const steps = [...begun, ...ended, ...Array.from(unpackRetries(data), ([op, { is }]) => ({ op, is }))];
+  const left = seen.status === "terminated" ? (past?.entries ?? []).filter((entry) => readAs(entry, "left")) : [];
+  const open = [...steps, ...waits, ...left].filter(({ op }) => /^[\d.@]+$/.test(op) && !recorded.has(op));
+  return [...new Map(open.map(({ op, is }) => [op, { op, is, did: true as const }])).values()];
+}
+
+// -------------------------------------------------------------------------------------------------------------- points
+
+/** A run that was terminated before it failed has no failure to remove. */
+function toFailure({ done, status }: Seen, data: RunningData, { dropsSignals }: RewindRequest): Rollback {
+  const error = done && "error" in done.result ? done.result.error : undefined;
+  const hasNoFailure = status === "terminated" && !data.journal.some(({ op }) => op === marks.failed);
+  const rollback = rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
+  if (data.task && (status === "failed" || taskOf(data)?.retry?.attempts !== 1)) return toAttempt(rollback);
+  return dropsSignals && rollback.removed.every(({ op }) => op === marks.failed) ? toLastValue(rollback) : rollback;
+}
+
+/**
+ * An activity that has ended while it awaited its completion executes again, with the same key and the same token. So its time
+ * limits begin again too. One that has got its completion only checks that value again.
+ */
+function toAttempt(rollback: Rollback): Rollback {
+  if (rollback.journal.some((entry) => readAs(entry, "loop")?.result)) return rollback;
+  const at = rollback.journal.findIndex((entry) => readAs(entry, "step")?.result);
+  return withoutEntry(rollback, at);
+}
+
+/** No operation has failed, so the code has thrown because of the last value that it has received. */
+function toLastValue(rollback: Rollback): Rollback {
+  const at = rollback.journal.findLastIndex((entry) => exchangeIn(entry)?.Op === caseOps.recv);
+  return withoutEntry(rollback, at);
+}
+
+function withoutEntry(rollback: Rollback, at: number): Rollback {
+  const { journal, removed } = rollback;
+  const entry = journal[at];
+  return entry ? { ...rollback, journal: journal.toSpliced(at, 1), at, removed: [entry, ...removed] } : rollback;
+}
+
+/** The waits before the first step stay, unless their signals are to be dropped. */
+function toFirstStep(data: RunningData, { dropsSignals }: RewindRequest): Rollback {
+  const rollback = rollBack(data, undefined, true) as Rollback;
+  if (!dropsSignals) return rollback;
+  const waits = rollback.journal.filter(({ op }) => op !== startSelect);
+  const journal = rollback.journal.filter(({ op }) => op === startSelect);
+  return { ...rollback, journal, removed: [...waits, ...rollback.removed] };
+}
+
+function toStart(data: RunningData): Rollback {
+  const last = rollBack(data, undefined, endOp) as Rollback;
+  return { ...last, journal: [], loops: {}, at: 0, removed: [...last.journal, ...last.removed] };
+}
+
+function toStep({ seen, data, request: { verb, from }, open }: Given): Rollback | string {
+  const { ID } = seen.state;
+  const whole = { ...data, journal: [...withAbortedFirst(data.journal, from), ...open] };
+  const named = from === undefined ? undefined : rollBack(whole, undefined, from);
+  const point = named ?? (from === undefined || from === startSelect ? toStart(whole) : undefined);
+  const isBehindEnd = point
+    ? point.journal.length < point.at
+    : whole.journal.some(({ op, is }) => op === from || nameIn(is) === from);
+  if (isBehindEnd && verb === "reset")
+    return `${ID} had failed or was cancelled before ${JSON.stringify(from)} ended. Choose an earlier step.`;
+  if (point === undefined) return noSuchPoint(ID, whole, from ?? "");
+  const unstored = new Set(open);
+  const journal = point.journal.filter((entry) => !unstored.has(entry));
+  return { ...point, journal, at: journal.length, removed: point.removed.filter((entry) => !unstored.has(entry)) };
+}
+
+/** A step that was open when the run was cancelled has its entry behind the cancellation. If it is `from`, it moves before that. */
+function withAbortedFirst(journal: readonly JournalEntry[], from: string | undefined): readonly JournalEntry[] {
+  const cancelAt = journal.findIndex(({ op }) => op === cancelSelect);
+  const at = journal.findIndex(({ op, is }) => op === from || nameIn(is) === (from ?? "") || op === marks.undo);
+  const cancellation = readAs(journal[cancelAt], "wait");
+  const step = journal[at];
+  if (cancellation === undefined || step === undefined || at < cancelAt || !readAs(step, "step")) return journal;
+  // A step that was aborted in its backoff has only the time of its end.
+  const wasOpen = ["cancelled", "timeout"].includes(errorOf(step)?.code ?? "") || beganMs(step) < cancellation.firedAt;
+  return wasOpen ? journal.toSpliced(at, 1).toSpliced(cancelAt, 0, step) : journal;
+}
+
+/** When the first attempt of a step began. */
+export function beganMs({ tries, t }: JournalEntry): number {
+  return tries?.[0]?.t ?? t ?? Infinity;
+}
+
+/**
+ * Where a reset goes. For another version, a run needs no step if it has not begun. Nor does one that no worker has continued
+ * since its last reset, whose step has left the journal.
+ */
+export function pointFor(
+  { journal, gaps, retried }: StoredData,
+  { from, version }: { readonly from?: string | undefined; readonly version?: string | undefined },
+): string | undefined {
+  if (version === undefined) return from;
+  if (journal?.length === 0) return startSelect;
+  return gaps && (from === undefined || from === retried?.step) ? endOp : from;
+}
+
+// ---------------------------------------------------------------------------------------------------------- objections
+
+/** The step of a compensation is no point to go back to, but a user may well name it. */
+function objectionToCompensating({ seen, data, request: { from } }: Given, { removed }: Rollback): string | undefined {
+  if (from === undefined || removed.some((entry) => isNamed(entry, from, data))) return undefined;
+  const why = `A compensation of ${seen.state.ID} has failed, so its work is not undone.`;
+  return `${why} Retry it without "from" first: that only finishes the compensation.`;
+}
+
+function objectionToRepeating({ seen, data, request: { verb }, open }: Given): string | undefined {
+  if (verb !== "reset" && verb !== "fork") return undefined;
+  const { state, ownId } = seen;
+  const cannot = `${state.ID} cannot be ${verb === "fork" ? "forked" : "reset"}`;
+  if (data.task && verb === "reset")
+    return `${cannot}: it is a task of an activity. Retry or settle it, or reset its caller.`;
+  if (isMessage(ownId) || [...data.journal, ...open].some((entry) => names(entry, inboxChannel(ownId))))
+    return `${cannot}: it is part of an object.`;
+  if (canFinishCompensation(seen, data))
+    return `${cannot}: one of its compensations has failed, so its work is not undone. Retry or settle that first.`;
+  // Only the code knows which of the entries behind the gaps stay.
+  const isUnclear = data.gaps !== undefined && data.gaps.at < (seen.run?.journal?.length ?? state.JournalLength ?? 0);
+  return isUnclear && verb === "reset" ? `${cannot}: no worker has continued it since its last retry.` : undefined;
+}
+
+function canFinishCompensation({ done }: Seen, data: RunningData): boolean {
+  if (done === undefined) return data.retried?.isOwed ?? data.journal.some(isOwedMark);
+  const owed = owedBy(done);
+  return owed ? !owed.isFinal : planCompensation(data, done) !== undefined;
+}
+
+function names({ is }: JournalEntry, chan: string): boolean {
+  const operation = parseLabel(is);
+  return operation !== undefined && namesChannel(operation, chan);
+}

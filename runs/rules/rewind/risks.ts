@@ -1,0 +1,163 @@
+/**
+ * The reasons to refuse a rewind that `force` overrules. Each one says what could happen, and what to do instead.
+ */
+import { errorOf, readAs } from "../../format/format.js";
+import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { caseOps, stepNameIn } from "../../format/operation.js";
+import { owedBy } from "../../format/owed.js";
+import { countText } from "../../views/phrase.js";
+import { marks, type JournalEntry } from "../../format/run.js";
+import { childrenIn } from "./children.js";
+import { abortedAgain } from "./dropped-work.js";
+import type { Rewind } from "./rewind.js";
+import { exchangeIn } from "./values.js";
+
+export interface Risk {
+  readonly kind: "secondRetry" | "debt" | "undone" | "cleanup" | "once" | "iteration" | "values" | "replaced";
+  /** Both are sentences. A child has no `advice` of its own, except to settle a step. */
+  readonly why: string;
+  readonly advice: string;
+}
+
+/** @param lostValues how many of the values that the run has received cannot return */
+export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
+  const checks = [secondRetry, finalDebt, undoneWork, unfinishedUndoing, cleanup, abortedOnce, largeIteration];
+  const found = checks.map((one) => one(plan));
+  return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
+}
+
+/** The same command must not refund the first time, and charge the second time. */
+function secondRetry({ seen, data, startsOver }: Rewind): Risk | undefined {
+  if (!startsOver || !data.retried?.isOwed) return undefined;
+  return {
+    kind: "secondRetry",
+    why: `The last retry of ${seen.state.ID} has only finished its compensation. Another one would do all its work again.`,
+    advice: 'If you want that, give "from", such as "start".',
+  };
+}
+
+function finalDebt({ seen: { state, done }, way }: Rewind): Risk | undefined {
+  if (way !== "repeat" || !done || !owedBy(done)) return undefined;
+  const why = `A compensation of ${state.ID} has failed, and no retry can finish it.`;
+  return { kind: "debt", why, advice: "Undo its work by hand first." };
+}
+
+/** The journal does not say which results a compensation has undone, so each one counts. */
+export function keepsUndoneWork({ journal, way, hasCompensated, startsOver }: Rewind): boolean {
+  return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
+}
+
+export function hasFinishedUndoing({ seen: { done, status } }: Rewind): boolean {
+  return done !== undefined && status !== "terminated";
+}
+
+function undoneWork(plan: Rewind): Risk | undefined {
+  if (!keepsUndoneWork(plan)) return undefined;
+  const { ID } = plan.seen.state;
+  const twice = hasFinishedUndoing(plan)
+    ? " A compensation that it has registered before the point does not execute again."
+    : " It has not finished that, so a later failure calls all its compensations again.";
+  return {
+    kind: "undone",
+    why: `${ID} has compensated its work, so the results of earlier steps that it keeps may be undone.${twice}`,
+    advice: 'Go back to its first step, or to "start".',
+  };
+}
+
+/** A fork leaves its original as it is, so it only warns of this. */
+function unfinishedUndoing(plan: Rewind): Risk | undefined {
+  const { seen, request, way, hasCompensated } = plan;
+  if (way !== "repeat" || request.verb === "fork" || !hasCompensated || hasFinishedUndoing(plan)) return undefined;
+  if (seen.done) return { kind: "debt", why: cutShortText(seen.state.ID), advice: "Undo its work by hand first." };
+  return {
+    kind: "debt",
+    why: `${seen.state.ID} has not finished its compensations. They would be abandoned, and its work would happen again.`,
+    advice:
+      'Wait for its end. A retry with "now" tries a compensation in backoff at once, or you can settle that step.',
+  };
+}
+
+export function cutShortText(id: string): string {
+  return `${id} was terminated before its compensations had finished, so its work may not be undone.`;
+}
+
+/**
+ * The completed children with an ID from the code that a compensation has undone, or that are compensations themselves. The next
+ * start finds such a child, so its work does not happen again.
+ */
+export function spentChildren({ data, journal, undoing, way, hasCompensated }: Rewind): string[] {
+  if (way !== "repeat" || !hasCompensated) return [];
+  const kept = new Set(journal.map(({ child }) => child));
+  const undone = data.journal.find(({ op }) => op === marks.undo)?.undoes ?? [];
+  const compensations = childrenIn(data.seed, undoing).flatMap(({ id, isNamed }) => (isNamed ? id : []));
+  return [...undone, ...compensations].filter((id) => !kept.has(id));
+}
+
+/** @param id of one of the {@link spentChildren} that still exists, with its namespace */
+export function spentChildRisk({ seen }: Rewind, id: string): Risk {
+  return {
+    kind: "undone",
+    why: `${seen.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
+    advice: `Delete ${id} first.`,
+  };
+}
+
+/** @param id of a child that is deleted, so that it can start again. @param count of the signals that others have sent to it */
+export function deletedSignalsRisk(id: string, count: number): Risk {
+  return {
+    kind: "values",
+    why: `${id} would be deleted to start again, and would lose the ${countText(count, "signal")} that it has received.`,
+    advice: 'Give "dropSignals", and send the new child what it needs. The dry run then lists what is dropped.',
+  };
+}
+
+/** Whether a compensation could have something to undo because of this entry. */
+export function isWork(entry: JournalEntry): boolean {
+  if (readAs(entry, "step", "loop")) return true;
+  return entry.is.startsWith("spawn ") || exchangeIn(entry)?.Op === caseOps.send;
+}
+
+/** Only a person knows what a `catch` or a `finally` has undone. */
+function cleanup({ seen, data, way }: Rewind): Risk | undefined {
+  if (way !== "continue" || seen.status === "failed" || !hasCleanedUp(data.journal)) return undefined;
+  const why = `${seen.state.ID} has executed steps after its cancellation, which may have undone its earlier work.`;
+  return { kind: "cleanup", why, advice: "Go back to its start." };
+}
+
+/** Workers up to 0.4 have not noted it. Then each step counts that began after the cancellation. */
+function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
+  const at = journal.findIndex(({ op }) => op === cancelSelect);
+  const { firedAt } = readAs(journal[at], "wait") ?? {};
+  if (firedAt === undefined) return false;
+  const isLater = (entry: JournalEntry) => isWork(entry) && !errorOf(entry) && (entry.t ?? Infinity) >= firedAt;
+  return journal.find(({ op }) => op === marks.undo)?.cleanedUp ?? journal.slice(at).some(isLater);
+}
+
+function abortedOnce(plan: Rewind): Risk | undefined {
+  const step = plan.way === "continue" ? abortedAgain(plan).find(({ once }) => once) : undefined;
+  if (step === undefined) return undefined;
+  const { ID } = plan.seen.state;
+  return {
+    kind: "once",
+    why: `The step ${stepNameIn(step.is)} of ${ID} has only one attempt, and was aborted after it had begun. It would execute again.`,
+    advice: `Find out whether it had its effect, and settle it: it is operation ${step.op} of ${ID}.`,
+  };
+}
+
+function largeIteration({ seen, way, unkept }: Rewind): Risk | undefined {
+  if (way === "repeat" || !unkept.some(({ isRepeatable }) => !isRepeatable)) return undefined;
+  return {
+    kind: "iteration",
+    why: `${seen.state.ID} has not kept the loop iteration in which it ended. Its calls and messages would happen again.`,
+    advice: "Go back to a step before the loop.",
+  };
+}
+
+function valuesLost({ seen }: Rewind, count: number): Risk {
+  const values = count === 1 ? "A signal or value" : "Signals or values";
+  return {
+    kind: "values",
+    why: `${values} that ${seen.state.ID} has received cannot return to it, because it has not kept them.`,
+    advice: 'Choose a later step, or give "dropSignals" and send them again.',
+  };
+}

@@ -1,0 +1,155 @@
+/**
+ * What happens to the values that a run has received in the entries that it drops.
+ *
+ * Nobody sends a value twice, so it returns to the run. The exceptions are the values whose senders are dropped too. A client
+ * applies this to the entries that it cuts off, and a worker to those that its probe drops, and to finished iterations.
+ */
+import type { ResultOut } from "../../../protocol/responses.js";
+import { replyKeyIn } from "../../format/ask.js";
+import { closedChannelOf, readAs } from "../../format/format.js";
+import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";
+import { caseOps, parseLabel, stepNameIn } from "../../format/operation.js";
+import { childKey } from "../../format/random.js";
+import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../../format/run.js";
+
+/** The value that the run has received or sent with this entry. */
+export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
+  const wait = readAs(entry, "wait");
+  if (!wait?.isOk || wait.refusal || entry.returned) return undefined;
+  const operation = parseLabel(entry.is);
+  const fired = operation?.kind === "select" ? operation.cases[wait.case] : undefined;
+  if (fired?.Op !== caseOps.recv && fired?.Op !== caseOps.send) return undefined;
+  const place = { Select: entry.op, Case: wait.case, Op: fired.Op, Chan: String(fired.Chan) };
+  return { ...place, Data: wait.data ?? null, Ok: true, At: wait.firedAt, Index: 0 };
+}
+
+/** The entries, with those of the iterations in which loops have failed. */
+export function withFailedIterations(entries: readonly JournalEntry[]): JournalEntry[] {
+  return entries.flatMap((entry) => [entry, ...withFailedIterations(failedIn(entry)?.journal ?? [])]);
+}
+
+function failedIn(entry: JournalEntry): FailedIteration | undefined {
+  return readAs(entry, "loop")?.failedIteration;
+}
+
+/** Whether the code has given the child of this entry its ID. @param seed that of the run */
+export function hasOwnId(seed: string, entry: JournalEntry): boolean {
+  return !entry.child?.endsWith(childKey(seed, entry.op, readAs(entry, "effect")?.round));
+}
+
+/** What the finished iterations of the loops among these entries have received, by the operations of the loops. */
+export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, Received][] {
+  return entries.flatMap((entry): [string, Received][] => {
+    const failed = failedIn(entry);
+    if (failed) return [[entry.op, failed.frame], ...Object.entries(failed.loops ?? {})];
+    return readAs(entry, "loop") ? [[entry.op, entry]] : [];
+  });
+}
+
+export interface Values {
+  /** They return to the run, in this order. */
+  readonly returned: readonly ResultOut[];
+  /** The code sends them again, or they are decisions for an agent, or requests that the run has not accepted. */
+  readonly dropped: readonly ResultOut[];
+  /** How many values finished iterations have received without keeping them. */
+  readonly lost: number;
+}
+
+/** @param loops the running loops that are dropped with the entries */
+export function valuesIn(
+  { id, seed }: { readonly id: string; readonly seed: string },
+  entries: readonly JournalEntry[],
+  loops: readonly Received[] = [],
+): Values {
+  const all = withFailedIterations(entries);
+  const exchanges = all.flatMap((entry) => exchangeIn(entry) ?? []);
+  const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
+  // A child with an ID from the code is not started again.
+  const children = new Set(
+    all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),
+  );
+  const accepted = new Set(all.flatMap(({ op, answer }) => (answer && !answer.error ? op : [])));
+  const questions = new Set(all.filter(isQuestion).map(({ op }) => op));
+  const firstCalls = all.findIndex(hasToolCalls);
+  const afterCalls = new Set(firstCalls < 0 ? [] : all.slice(firstCalls).map(({ op }) => op));
+  const returns = ({ Select, Chan, Data }: ResultOut): boolean => {
+    // A decision counts once. An agent that asks again needs a new one.
+    if (questions.has(firstOpOfBranch(Select))) return false;
+    // An agent in Python waits at inboxes of its program. The model may now ask for other calls.
+    if (afterCalls.has(Select) && String(Chan).startsWith(`${inboxPrefix(id)}approve`)) return false;
+    if (fed.has(Chan) || children.has(letterOf(Data).from ?? "")) return false;
+    // Only the run and those that it has started know a private channel.
+    if (isPrivateTo(id, String(Chan))) return children.size === 0;
+    return replyKeyIn(Data) === undefined || accepted.has(answerOp(Select));
+  };
+  const received = exchanges.filter(({ Op }) => Op === caseOps.recv);
+  const finished = [...receivedByLoops(all).map(([, loop]) => loop), ...loops];
+  return {
+    returned: inOrder([...finished.flatMap((loop) => loop.received ?? []), ...received.filter(returns)]),
+    dropped: received.filter((one) => !returns(one) && !isPrivateTo(id, String(one.Chan))),
+    lost: finished.reduce((sum, { lostValues = 0 }) => sum + lostValues, 0),
+  };
+}
+
+/** Whether an agent has asked for an approval in this step. */
+export function isQuestion({ is }: JournalEntry): boolean {
+  return stepNameIn(is)?.startsWith(questionStep) ?? false;
+}
+
+/** Whether this is an answer in which the model of an agent in Python calls a tool. */
+export function hasToolCalls(entry: JournalEntry): boolean {
+  const answer = readAs(entry, "step")?.result?.value as { readonly response?: { readonly output?: unknown } } | null;
+  const output = answer?.response?.output;
+  return Array.isArray(output) && output.some((item: { readonly call_id?: unknown } | null) => item?.call_id);
+}
+
+/** Each tool call of an agent has a branch of its own, which begins with its question and then waits only for the decision. */
+function firstOpOfBranch(op: string): string {
+  return op.replace(/\d+$/, "1");
+}
+
+/** The operation that answers the request which the select `op` has taken. */
+function answerOp(op: string): string {
+  return `${op}.2.1`;
+}
+
+/** A channel gives its values in the order of the log. */
+export function inOrder(values: readonly ResultOut[]): ResultOut[] {
+  return values.toSorted((one, other) => one.At - other.At);
+}
+
+/** Each commit of a loop repeats the values of its finished iterations. Beyond so many characters it only counts them. */
+const keptLengthMax = 2 * 1024;
+/** The service takes 64 levels, and the end of a run has these values within its journal, or within the loops around them. */
+const keptLevelsMax = 32;
+
+function isShallow(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  return levels > 0 && Object.values(value).every((inner) => isShallow(inner, levels - 1));
+}
+
+/** Each commit of a loop repeats the IDs of so many promises. */
+const keptPromisesMax = 5;
+
+/** The `promises` of a loop after an iteration with these entries. @param loops its frame, and those of the loops within it */
+export function promisesIn(
+  id: string,
+  entries: readonly JournalEntry[],
+  loops: readonly Received[],
+): Pick<Received, "promises"> {
+  const all = withFailedIterations(entries);
+  const ended = receivedByLoops(all).map(([, loop]) => loop);
+  const noted = [...loops, ...ended].flatMap(({ promises = [] }) => promises);
+  const read = all.flatMap((entry) => closedChannelOf(entry) ?? []).filter((chan) => isPromiseOf(id, chan));
+  const promises = [...new Set([...noted, ...read])].slice(-keptPromisesMax);
+  return promises.length > 0 ? { promises } : {};
+}
+
+/** What a loop has received, after another iteration with these values. */
+export function withValues({ received = [], lostValues = 0 }: Received, { returned, lost }: Values): Received {
+  const all = [...received, ...returned];
+  const count = lostValues + lost + all.length;
+  if (count === 0) return {};
+  const isWhole = count === all.length && JSON.stringify(all).length <= keptLengthMax && isShallow(all, keptLevelsMax);
+  return isWhole ? { received: all } : { lostValues: count };
+}

@@ -1,0 +1,147 @@
+/**
+ * Decides which step or called activity gets an outcome by hand, and what that stores. runs/requests/settle.ts makes the requests.
+ *
+ * A step gets an entry in `ended`, which every worker takes in place of an attempt. A call gets the result of its task closed.
+ */
+import { begunSteps } from "./amend.js";
+import { unpackRetries } from "../format/failed-steps.js";
+import { closedChannelOf, errorOf, writeStepNotes } from "../format/format.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { labelOf, nameIn, stepNameIn } from "../format/operation.js";
+import { isAwaitedIn, unfinishedIn } from "./rewind/children.js";
+import { abortedAgain } from "./rewind/dropped-work.js";
+import type { Rewind } from "./rewind/rewind.js";
+import { taskOf, taskOp } from "../format/run.js";
+import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.js";
+import type { SettledOut } from "../../protocol/runs.js";
+import type { Seen } from "../views/summary.js";
+
+/** A step, or the start of a task with its `child` and `activity`. */
+export interface Target extends Notes {
+  readonly op: string;
+  readonly is: string;
+  readonly status: SettledOut["Status"];
+}
+
+/** Steps that an error names. */
+const offeredMax = 20;
+
+/** What can be settled in an open run. @param name as for {@link begunSteps} */
+export function openTargets({ state, space }: Seen, run: RunningData, name: string): Target[] {
+  const steps = new Map<string, Target>();
+  const add = (step: Omit<Target, "status">, status: Target["status"]) =>
+    steps.set(step.op, { ...steps.get(step.op), ...step, status });
+  const status = state.Holder ? "running" : "waiting";
+  const task = taskOf(run);
+  if (task && !run.journal.some(({ op }) => op === taskOp))
+    add({ op: taskOp, is: labelOf({ kind: "step", name: task.activity }) }, status);
+  for (const [op, { is, tries }] of unpackRetries(run)) add({ op, is, ...(tries && { tries }) }, "retrying");
+  for (const step of begunSteps(state, run, name)) add(step, status);
+  // The error of a step with one attempt is stored before it begins.
+  for (const entry of run.ended ?? [])
+    if (errorOf(entry)) add(entry, status);
+    else steps.delete(entry.op);
+  const cases = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases));
+  const awaited = cases.map(({ Chan }) => resultOwner(Chan)?.slice(space.length));
+  return [...steps.values(), ...callsIn(run.journal, awaited, "waiting")];
+}
+
+/** What can be settled in a run that has ended: the failures that its retry removes, and the work that they have cut short. */
+export function failedTargets(plan: Rewind): Target[] {
+  const { data, journal, removed, way } = plan;
+  const failures = removed.filter(errorOf);
+  const steps = failures.filter(({ is }) => stepNameIn(is) !== undefined);
+  const recorded = new Set(steps.map(({ op }) => op));
+  const aborted = abortedAgain(plan).filter(({ op }) => !recorded.has(op));
+  const failed = new Set(failures.map((entry) => resultOwner(closedChannelOf(entry))));
+  const unfinished = way === "continue" ? unfinishedIn(data.seed, journal) : [];
+  const open = unfinished.filter(({ id, isTask }) => isTask && !failed.has(id) && !isAwaitedIn(journal, id));
+  return [
+    ...steps.map((step): Target => ({ ...step, status: "failed" })),
+    ...aborted.map(({ op, is }): Target => ({ op, is, status: "cancelled" })),
+    ...callsIn(journal, [...failed], "failed"),
+    ...callsIn(
+      journal,
+      open.map(({ id }) => id),
+      "cancelled",
+    ),
+  ];
+}
+
+function callsIn(
+  journal: readonly JournalEntry[],
+  ids: readonly (string | undefined)[],
+  status: Target["status"],
+): Target[] {
+  const children = new Set(ids);
+  const starts = journal.filter(({ child }) => child !== undefined && children.has(child));
+  return starts.map((entry) => ({ ...entry, status }));
+}
+
+function nameOf({ is, activity }: Target): string {
+  return activity === undefined ? (nameIn(is) ?? is) : `${nameIn(is)}.${activity}`;
+}
+
+/** The ID of the workflow that this target has called, with its namespace. Undefined for a step and for an activity. */
+function workflowOf({ space }: Seen, { child, activity }: Target): string | undefined {
+  return child !== undefined && activity === undefined ? space + child : undefined;
+}
+
+/** The call of a workflow gets an outcome only if that run cannot give it one. */
+export function objectionToCall(seen: Seen, target: Target): string | undefined {
+  const child = workflowOf(seen, target);
+  return (
+    child && `${nameOf(target)} is a workflow that ${seen.state.ID} has called. Settle a step of ${child} instead.`
+  );
+}
+
+/** @returns the one target with this operation or name, or why there is none */
+export function chooseTarget({ state }: Seen, targets: readonly Target[], name: string): Target | string {
+  const exact = targets.find(({ op }) => op === name);
+  const found = exact ? [exact] : targets.filter((one) => nameOf(one) === name || one.activity === name);
+  const listed = (some: readonly Target[]) =>
+    some
+      .slice(0, offeredMax)
+      .map((one) => `${nameOf(one)} (${one.op})`)
+      .join(", ");
+  const [target] = found;
+  if (target === undefined) {
+    const offer =
+      targets.length > 0 ? `It has: ${listed(targets)}.` : "To repeat a step that has ended, reset the run.";
+    return `${state.ID} has no running, retrying or failed step ${JSON.stringify(name)}. ${offer}`;
+  }
+  if (found.length > 1)
+    return `${state.ID} has ${found.length} steps with this name: ${listed(found)}. Give the operation of one, such as ${target.op}.`;
+  return target;
+}
+
+export function settledOut({ space }: Seen, target: Target): SettledOut {
+  const { op: Op, child, status: Status } = target;
+  const Name = nameOf(target);
+  return child === undefined
+    ? { Op, Kind: "step", Name, Status }
+    : { Op, Kind: "call", Name, Status, Child: space + child };
+}
+
+/** The run with the outcome of a step. */
+export function withOutcome<Data extends StoredData>(
+  run: Data,
+  step: Target,
+  outcome: Completion,
+  nowMs: number,
+): Data {
+  const { op, is, t = nowMs, n, tries } = step;
+  const notes = { t, ms: Math.max(0, nowMs - t), ...(n && { n }), ...(tries && { tries }) };
+  const own =
+    "error" in outcome
+      ? outcome
+      : { ...(run.task && op === taskOp ? wrapped(outcome) : outcome), ...writeStepNotes(is) };
+  const isOther = (one: { readonly op: string }) => one.op !== op;
+  const ended = [...(run.ended ?? []).filter(isOther), { op, is, ...notes, ...own }];
+  return { ...run, ended, begun: (run.begun ?? []).filter(isOther) };
+}
+
+/** The step of a task gives `{ value }`. */
+function wrapped({ value, none, dates }: Stored): Stored {
+  return { value: none ? {} : { value }, dates: dates?.map((path) => ["value", ...path]) };
+}

@@ -1,0 +1,175 @@
+/**
+ * Says why a run does not go on, from its state, its data and the workers that a node has seen.
+ */
+import type { StateOut } from "../../protocol/responses.js";
+import { attemptsMade } from "../format/attempts.js";
+import { factsOf } from "../format/format.js";
+import { markLabel } from "../../protocol/labels.js";
+import { typeOf } from "../../protocol/names.js";
+import { owedBy } from "../format/owed.js";
+import { retrySelect, returnedIn, taskOf, type DoneData, type StoredData } from "../format/run.js";
+import { shortened } from "../format/shorten.js";
+import { bugReason, exhaustedIn, failuresText, isOutOfAttempts, type PauseCode } from "../format/pauses.js";
+import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
+import { isServed, limited, upTo } from "../../protocol/serves.js";
+
+export interface Symptoms {
+  readonly state: Pick<StateOut, "ID" | "Status" | "UpdatedAt"> &
+    Partial<
+      Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results" | "LastDetails" | "Places">
+    >;
+  /** Undefined if a codec hides it. */
+  readonly run: StoredData | undefined;
+  /** Undefined if they are not known. */
+  readonly workers?: readonly WorkerOut[] | undefined;
+}
+
+/** Characters of an error in a message. */
+const errorLengthMax = 300;
+/** Versions that a message names. */
+const namedMax = 10;
+
+/** To be called for runs that have not ended. */
+export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
+  if (symptoms.state.Status === "paused") return exhaustionOf(symptoms) ?? pauseOf(symptoms);
+  return lackOf(symptoms) ?? returnOf(symptoms) ?? retryOf(symptoms);
+}
+
+/** Of a run that has ended. @param done undefined if a codec hides it */
+export function owedOf(
+  { Labels, UpdatedAt: Since }: Pick<StateOut, "Labels" | "UpdatedAt">,
+  done: DoneData | undefined,
+): RunProblemOut | undefined {
+  if (done === undefined)
+    return Labels?.[markLabel] === "owed" ? { Code: "owed", Message: "A compensation has failed.", Since } : undefined;
+  const owed = owedBy(done);
+  if (typeof owed?.error?.message !== "string") return undefined;
+  const { error, op: Op, is, isFinal } = owed;
+  const where = typeof is === "string" && is.startsWith("step ") ? ` in ${is}` : "";
+  const byHand = isFinal ? " No retry can finish it, so undo the work by hand." : "";
+  const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, byHand && ".");
+  const Message = `A compensation has failed${where}: ${cause}${byHand}`;
+  return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
+}
+
+/** Whether this is the message of the 429 for `states=`. Nothing else tells it from those for `rate=` and `waits=`. */
+export function isAboutQuota(message: string): boolean {
+  return /^The token .+ has \d+ states\.$/.test(message);
+}
+
+/** The reason stays in the state while the next worker has the run, but that one may go on with it. */
+function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): RunProblemOut | undefined {
+  const returned = returnedIn(LastDetails);
+  if (returned === undefined) return undefined;
+  if (isAboutQuota(returned.message) && (Status === "pending" || (Status === "running" && !run?.begun))) {
+    // A worker repeats some commits for a while. One that has got past it has stored the steps that it runs.
+    const advice = "Raise states= of the token, or delete runs that have ended.";
+    const Message = `The run cannot start another run, because the quota of states is full. ${returned.message} ${advice}`;
+    return { Code: returned.code, Message, Since: returned.since };
+  }
+  if (Status !== "pending") return undefined;
+  // A worker of an earlier release does not know the layout, or cannot read the name of the workflow.
+  const isTooNew = run?.minRelease === "0.5" && returned.message.endsWith("this worker has no such workflow");
+  if (run?.minRelease && (isTooNew || returned.message.endsWith(" is not that of a run")))
+    return {
+      Code: "no_version",
+      Message: `The run needs a worker of release ${run.minRelease} or later.`,
+      Since: returned.since,
+    };
+  // What the workers serve now is newer than what one of them has lacked.
+  if (returned.code === "no_version" && run && workers) return undefined;
+  const { code: Code, message, since: Since, op: Op } = returned;
+  return { Code, Message: `A worker has given the run back: ${message}`, Since, ...(Op !== undefined && { Op }) };
+}
+
+/** Workers up to 0.2 write no code. */
+const pauses: readonly (readonly [PauseCode, RegExp])[] = [
+  ["code_changed", /^code_changed: |^(?=process .+, operation \S+: the journal has )/],
+  ["too_large", /^too_large: |^(?=process .+ cannot be put back: )/],
+  ["refused", /^refused: /],
+  ["bug", new RegExp(`^bug: |^(?=${bugReason})`)],
+];
+
+/** The retry policy of a step has paused the run. */
+function exhaustionOf({ state: { PausedReason, UpdatedAt: Since }, run }: Symptoms): RunProblemOut | undefined {
+  const exhausted = exhaustedIn(PausedReason);
+  if (exhausted === undefined) return undefined;
+  const step = run?.retries?.[exhausted.op];
+  return { Code: "out_of_attempts", Message: step ? failuresText(step) : exhausted.text, Since, Op: exhausted.op };
+}
+
+/** Undefined for a pause that a person has asked for. */
+function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: Symptoms): RunProblemOut | undefined {
+  if (isOutOfAttempts(PausedReason)) {
+    const last = LastError === undefined ? "." : `: ${shortened(LastError, errorLengthMax)}`;
+    return { Code: "out_of_attempts", Message: `The run has used up its attempts${last}`, Since };
+  }
+  const [Code, start] = pauses.find(([, pattern]) => pattern.test(PausedReason)) ?? [];
+  if (Code === undefined || start === undefined) return undefined;
+  const text = PausedReason.replace(start, "");
+  const [, Op, sides] =
+    /, operation (\S+): (the journal has .*?)(?:\. Give changed code a new version)?$/.exec(text) ?? [];
+  if (Code === "code_changed" && Op !== undefined) {
+    const version = /^the run cannot move to version (\S+): /.exec(text)?.[1];
+    const changed =
+      version === undefined ? "The code has changed" : `The run cannot move to version ${version}, which differs`;
+    return { Code, Message: `${changed} at operation ${Op}: ${sides}.`, Since, Op };
+  }
+  const step = Code === "too_large" ? /^the result of step .* \(operation (\S+)\) has /.exec(text)?.[1] : undefined;
+  if (step !== undefined) return { Code, Message: text.replace(/^t/, "T"), Since, Op: step };
+  // The reason of a bug has the line, and then the stack.
+  const line = text.replace(/(:\d+\)) at .*/, "$1");
+  // Code such as `p.vars.total` keeps its case.
+  return { Code, Message: line.replace(/^(?!p\.)\w/, (first) => first.toUpperCase()), Since };
+}
+
+/** A worker that lacks the version takes the run for a moment, so a running one counts too. */
+function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
+  const { ID, Status, Callback, Results, UpdatedAt } = state;
+  if (workers === undefined || Callback || (Status !== "pending" && Status !== "running")) return undefined;
+  const [type, Since] = [typeOf(ID), Results?.[0]?.At ?? UpdatedAt];
+  const covers = ({ Type }: { readonly Type: string }) =>
+    Type.endsWith("*") ? ID.startsWith(Type.slice(0, -1)) : Type === type;
+  const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(covers) : []));
+  if (offers.length === 0)
+    return Status === "pending" ? { Code: "no_worker", Message: `No worker polls for ${type}.`, Since } : undefined;
+  if (run === undefined) return undefined;
+  if (factsOf(run).isUnpinned) {
+    const Message = `The run has no version, and the workers of ${type} are too old to choose one.`;
+    return offers.some(({ Serves }) => Serves) ? undefined : { Code: "no_version", Message, Since };
+  }
+  const { activity, limited: hasLimit } = taskOf(run) ?? {};
+  const wanted = activity ?? run.version;
+  const has = (item: string) => offers.some(({ Serves }) => Serves === undefined || isServed(Serves, item));
+  if (has(hasLimit && run.needs === undefined && !state.Places ? limited(wanted) : wanted)) return undefined;
+  if (has(wanted)) {
+    const Message = `The activity ${wanted} of ${type} has a concurrency or rate limit, and no worker applies it. It needs a TypeScript worker.`;
+    return { Code: "no_version", Message, Since };
+  }
+  const served = [...new Set(offers.flatMap(({ Serves = [] }) => Serves))]
+    .filter((one) => !one.startsWith(upTo("")))
+    .sort()
+    .slice(0, namedMax);
+  const lack = `No worker has ${activity === undefined ? "version" : "the activity"} ${wanted} of ${type}.`;
+  const others = `${offers.length} ${offers.length === 1 ? "worker has" : "workers have"} ${listed(served)}.`;
+  return { Code: "no_version", Message: `${lack} ${others}`, Since };
+}
+
+/** Of several steps, the one that has failed most often. */
+function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOut | undefined {
+  const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({ Op, ...step, failures: attemptsMade(step) }));
+  const [worst] = steps.sort((one, other) => other.failures - one.failures);
+  if (worst === undefined) return undefined;
+  const { Op, attempts, attemptsMax, lost = 0, failures, tries } = worst;
+  const timer = Selects?.find(({ ID, Result }) => ID === retrySelect(Op, attempts) && Result === undefined);
+  const NextAt = timer?.Cases[0]?.At;
+  const Message = failuresText(worst);
+  const Since = tries?.[0]?.t ?? UpdatedAt;
+  // A lost attempt has a number, but uses up none of the policy's.
+  const limit = typeof attemptsMax === "number" && { Attempt: failures + 1, AttemptsMax: attemptsMax + lost };
+  return { Code: "retrying", Message, Since, Op, ...(NextAt !== undefined && { NextAt }), ...limit };
+}
+
+function listed(names: readonly string[]): string {
+  return names.length < 2 ? (names[0] ?? "none") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}

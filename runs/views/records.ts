@@ -1,0 +1,300 @@
+/**
+ * Turns entries of a journal into records of a timeline.
+ *
+ * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
+ * and gives them with their namespace.
+ */
+import type { Json } from "../../protocol/responses.js";
+import { notTakenText } from "../format/ask.js";
+import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.js";
+import { itemsOut } from "../format/maps.js";
+import { replyKeyIn } from "../format/ask.js";
+import { resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
+import { hiddenSignalsOf, inboxName, isAnswerOf, isInboxOf, requestNameIn, typeOf } from "../../protocol/names.js";
+import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "../format/operation.js";
+import { owedBy } from "../format/owed.js";
+import { letterOf, marks, readPlaceName } from "../format/run.js";
+import { withTry } from "../format/attempts.js";
+import { shortError } from "../format/shorten.js";
+import { summarize } from "../format/step-summary.js";
+import type { Letter, Notes, PastEntry, Stored, Try, WrittenError } from "../format/run.js";
+import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
+import { errorOut, type Seen } from "./summary.js";
+
+export type Place = Partial<Pick<Seen, "done">> & Pick<Seen, "space" | "ownId"> & Partial<Pick<Seen, "run">>;
+
+/** A record whose members may be undefined. */
+export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
+  readonly [K in keyof RecordOut]?: RecordOut[K] | undefined;
+};
+
+/**
+ * None for an entry that only the SDK cares about, and several for a loop that has failed.
+ *
+ * @param isLeftOut which steps get no record. Default: the hidden ones
+ */
+export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden): Draft[] {
+  const { op: Op, is, t, child, activity } = entry;
+  const operation = parseLabel(is);
+  const cancellation = Op === cancelSelect && readAs(entry, "wait");
+  if (cancellation) {
+    const why = cancellation.case > 0 ? { Name: "timeout" } : { Output: cancellation.data ?? undefined };
+    return [{ Op, Kind: "cancel", Status: "completed", ...instant(cancellation.firedAt), ...why }];
+  }
+  if (Op === marks.undo) {
+    const owed = place.done && owedBy(place.done);
+    return [
+      { Op, Kind: "undo", Status: owed ? "failed" : "completed", ...instant(t), Error: owed && errorOut(owed.error) },
+    ];
+  }
+  switch (operation?.kind) {
+    case "select":
+      return [waitRecord(entry, operation.cases, place)];
+    case "step":
+      return isLeftOut(entry) ? [] : [stepRecord(entry, operation.name)];
+    case "loop": {
+      const last = readAs(entry, "loop")?.failedIteration?.journal ?? [];
+      const inner = last.flatMap((one) => recordsOf(one, place, isLeftOut));
+      return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...inner];
+    }
+    case "map":
+      return mapRecords(entry, place);
+    case "spawn": {
+      const Name = activity === undefined ? operation.name : `${operation.name}.${activity}`;
+      return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && place.space + child }];
+    }
+    case "close":
+      if (entry.answer) return [{ Op, Kind: "answer", ...instant(t), ...answerOut(entry.answer) }];
+      return [{ Op, Kind: "close", Name: place.space + operation.chan, ...instant(t), ...endOf(entry) }];
+    case "make":
+    case "chan":
+    case "promise":
+    case "go":
+    case "scope":
+    case undefined:
+      return [];
+  }
+}
+
+/** A map without counts has no record: its items have. */
+function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: Place): Draft[] {
+  const note = items ?? run?.maps?.[Op];
+  if (note === undefined) return [];
+  const isOpen = note.endedAt === undefined && done === undefined;
+  const stopped = note.failed > 0 ? "failed" : "cancelled";
+  const Status = isOpen ? "running" : note.completed === note.total ? "completed" : stopped;
+  const Items = itemsOut(isOpen ? note : { ...note, running: 0 });
+  return [{ Op, Kind: "map", Status, StartedAt, EndedAt: note.endedAt, Items }];
+}
+
+function answerOut({ name: Name, error }: NonNullable<Notes["answer"]>): Pick<Draft, "Name" | "Status" | "Error"> {
+  return error ? { Name, Status: "refused", Error: errorOut(error) } : { Name, Status: "completed" };
+}
+
+function isHidden(entry: PastEntry): boolean {
+  return readStepNotes(entry).hidden === true;
+}
+
+export function instant(at: number | undefined): Pick<Draft, "StartedAt" | "EndedAt"> {
+  return { StartedAt: at, EndedAt: at };
+}
+
+function spanOf({ t, ms = 0 }: Notes): Pick<Draft, "StartedAt" | "EndedAt"> {
+  return { StartedAt: t, EndedAt: t === undefined ? undefined : t + ms };
+}
+
+function endOf(entry: PastEntry): Pick<Draft, "Status" | "Output" | "Error"> {
+  const read = readEntry(entry);
+  switch (read.kind) {
+    case "step":
+    case "loop":
+      return read.error ? failure(read.error) : { Status: "completed", Output: read.result && valueOf(read.result) };
+    case "effect":
+      return read.refusal ? failure(read.refusal) : { Status: "completed", Output: read.sent };
+    case "left":
+      return { Status: "cancelled" };
+    case "wait":
+    case "mark":
+      return { Status: "completed" };
+  }
+}
+
+function failure(error: WrittenError): Pick<Draft, "Status" | "Error"> {
+  return {
+    Status: error.code === "cancelled" || error.code === "terminated" ? error.code : "failed",
+    Error: errorOut(error),
+  };
+}
+
+function valueOf({ value, none }: Stored): Json | undefined {
+  return none ? undefined : value;
+}
+
+// --------------------------------------------------------------------------------------------------------------- steps
+
+function stepRecord(entry: PastEntry, Name: string): Draft {
+  const end = endOf(entry);
+  const { summary, counts } = readStepNotes(entry);
+  const error = end.Status === "failed" && errorOf(entry);
+  const tries = error ? withTry(entry.tries, { ...entry, error: shortError(error) }) : entry.tries;
+  return {
+    Op: entry.op,
+    Kind: "step",
+    Name,
+    ...end,
+    Output: summary ? summarize(end.Output ?? null, summary) : end.Output,
+    Tokens: counts && { Input: counts.inputTokens ?? 0, Output: counts.outputTokens ?? 0 },
+    ...spanOf(entry),
+    ...attemptsOf({ ...entry, ...(tries && { tries }) }),
+  };
+}
+
+/** The members of a step for its last attempt, and for those that have failed. */
+export function attemptsOf({ t, w, n, tries = [] }: Notes): Partial<Draft> {
+  const Attempts = tries.length > 0 ? tries.map(attemptOut) : undefined;
+  return {
+    StartedAt: tries[0]?.t ?? t,
+    Attempt: n ?? (t === undefined ? undefined : 1),
+    AttemptAt: t,
+    Attempts,
+    Worker: w,
+  };
+}
+
+function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
+  return {
+    Attempt: n,
+    ...(t !== undefined && { StartedAt: t }),
+    // Nobody knows when a worker died.
+    ...(t !== undefined && ms !== undefined && { EndedAt: t + ms }),
+    ...(w !== undefined && { Worker: w }),
+    Error: errorOut(error),
+  };
+}
+
+// --------------------------------------------------------------------------------------------------------------- waits
+
+/** A wait as it is while no case has fired. Its cases tell its kind. */
+export function openWait(Op: string, cases: readonly CaseShape[], place: Place): Draft {
+  const Cases = cases.flatMap(({ Op, Chan }): RecordCaseOut | [] => {
+    const verb = verbOf(Op);
+    if (verb === "take") return [];
+    if (verb === "time" || verb === "default") return { Op: verb };
+    const [Inbox] = hiddenSignalsOf(String(Chan), place.run?.names ?? []);
+    return { Op: verb, Chan: Chan == null ? null : place.space + Chan, ...(Inbox !== undefined && { Inbox }) };
+  });
+  // `Cases` has no form for a take, so the name lists the cases.
+  if (isOperation(readPlaceName(Op) ?? Op) && hasTake(cases))
+    return { Op, Status: "waiting", Kind: "select", Name: selectName(cases, place) };
+  return { Op, Status: "waiting", Cases, ...purposeOf(cases, place) };
+}
+
+function hasTake(cases: readonly CaseShape[]): boolean {
+  return cases.some(({ Op }) => Op === caseOps.take);
+}
+
+/** With one channel among timers, a select is a wait for that channel. */
+function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind" | "Name" | "Child"> {
+  const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
+  if (first === undefined && cases.some(({ Op }) => Op === caseOps.time)) return { Kind: "sleep" };
+  const receiver = first?.Op === caseOps.recv ? resultOwner(first.Chan) : undefined;
+  const request = second?.Op === caseOps.send ? requestNameIn(second.Chan, place.run?.names) : undefined;
+  if (receiver !== undefined && request !== undefined)
+    return { Kind: "request", Name: request, Child: place.space + receiver };
+  const asked = resultOwner(second?.Chan);
+  if (asked !== undefined && isAnswerOf(asked, String(first?.Chan)))
+    return { Kind: "answer", Child: place.space + asked };
+  if (
+    receiver !== undefined &&
+    second?.Op === caseOps.send &&
+    third === undefined &&
+    isInboxOf(receiver, String(second.Chan))
+  )
+    return {
+      Kind: "message",
+      Name: inboxName(receiver, String(second.Chan), place.run?.names),
+      Child: place.space + receiver,
+    };
+  return (first && !second && channelPurpose(first, place)) || { Kind: "select", Name: selectName(cases, place) };
+}
+
+/** `inbox approve | result ship/17 | recv jobs | time` */
+function selectName(cases: readonly CaseShape[], place: Place): string {
+  const nameOf = (one: CaseShape) => {
+    const { Kind, Name } = channelPurpose(one, place) ?? {};
+    if (Kind === "message") return `inbox ${Name}`;
+    if (Kind === "request") return `request ${Name}`;
+    return Kind === "call" ? `result ${resultOwner(one.Chan)}` : labelOfCase(one);
+  };
+  return cases.map(nameOf).join(" | ");
+}
+
+function channelPurpose(
+  one: CaseShape,
+  { space, ownId, run }: Place,
+): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
+  if (one.Op !== caseOps.recv) return undefined;
+  const request = requestNameIn(one.Chan, run?.names);
+  if (request !== undefined) return { Kind: "request", Name: request };
+  if (isInboxOf(ownId, String(one.Chan)))
+    return { Kind: "message", Name: inboxName(ownId, String(one.Chan), run?.names) };
+  const child = resultOwner(one.Chan);
+  return child === undefined ? undefined : { Kind: "call", Name: typeOf(child), Child: space + child };
+}
+
+/** Workers of earlier releases have not noted a signal such as `?ready`. But unlike a request, its value names no caller. */
+function withSignalOf(wait: WaitEntry | undefined, cases: readonly CaseShape[], place: Place): Place {
+  const name = wait && requestNameIn(cases[wait.case]?.Chan);
+  if (name === undefined || !place.run || !wait?.data || wait.refusal || replyKeyIn(wait.data)) return place;
+  return { ...place, run: { ...place.run, names: [...(place.run.names ?? []), `?${name}`] } };
+}
+
+export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given: Place): Draft {
+  const wait = readAs(entry, "wait");
+  const place = withSignalOf(wait, cases, given);
+  const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
+  // The run has stopped waiting. A child may continue, so this is not the end of a call.
+  if (wait === undefined)
+    return {
+      ...open,
+      ...(open.Kind === "call" && { Kind: "select", Name: selectName(cases, place) }),
+      Status: "cancelled",
+    };
+  const { t, ms } = entry;
+  const won = cases[wait.case];
+  // Clocks differ, and a value may have waited for the code.
+  const EndedAt = Math.max(wait.firedAt, t ?? wait.firedAt);
+  const QueuedMs = t === undefined || ms === undefined ? undefined : Math.max(0, t + ms - EndedAt);
+  const fired: Draft = { ...open, Status: "completed", Case: wait.case, EndedAt, QueuedMs };
+  if (open.Kind !== "call" && open.Child !== undefined) return { ...fired, ...exchangeWith(open, wait, won) };
+  if (won && hasTake(cases) && won.Op !== caseOps.recv) return { ...fired, Name: labelOfCase(won) };
+  if (won?.Op !== caseOps.recv)
+    return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
+  const purpose = channelPurpose(won, place);
+  const refused = wait.refusal && { Status: "refused" as const, Error: errorOut(wait.refusal) };
+  return { ...fired, ...purpose, ...receivedBy(wait, purpose?.Kind), ...refused };
+}
+
+/** How a signal or a request to another run has ended, or the wait for its answer. */
+function exchangeWith({ Child = "", Name = "" }: Draft, wait: WaitEntry, won: CaseShape | undefined): Partial<Draft> {
+  if (won?.Op === caseOps.send) return {};
+  if (won?.Op === caseOps.time) return failure({ message: notTakenText(Child, Name), code: "not_ready" });
+  return resultOwner(won?.Chan)
+    ? failure({ message: `${Child} has ended`, code: "ended" })
+    : receivedBy(wait, "answer");
+}
+
+function receivedBy({ data, isClosed, error }: WaitEntry, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
+  if ((kind === "message" || kind === "request") && !isClosed) return letterOut(letterOf(data));
+  if (typeof error?.message === "string") return failure(error);
+  const isSettled = isClosed && typeof data === "object" && data !== null && "value" in data;
+  return { Output: isSettled ? valueOf(data as unknown as Stored) : data };
+}
+
+export function letterOut({ value, from, t }: Partial<Letter>): Partial<Draft> {
+  return {
+    Output: value,
+    From: typeof from === "string" ? from : undefined,
+    SentAt: typeof t === "number" ? t : undefined,
+  };
+}

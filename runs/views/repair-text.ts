@@ -1,0 +1,42 @@
+/**
+ * What a repair does to children and to received values, in the sentences that the command and the console show.
+ */
+import { countText } from "./phrase.js";
+import { unreadOp, type DroppedOut, type RetryOut } from "../../protocol/runs.js";
+
+export function owedSentences({ Owed = [] }: RetryOut): string[] {
+  return Owed.map(
+    (id) => `A compensation of ${id} has failed. The retry only finishes it, and the run ends with its first error.`,
+  );
+}
+
+export function effectSentences({
+  DryRun,
+  Cancelled = [],
+  Deleted = [],
+  Signals = 0,
+  Dropped = [],
+}: RetryOut): string[] {
+  const will = DryRun ? "would" : "will";
+  const sentences: string[] = [];
+  if (Cancelled.length > 0) sentences.push(`These children ${will} be cancelled: ${Cancelled.join(", ")}.`);
+  if (Deleted.length > 0)
+    sentences.push(`These children ${will} be deleted, so that the code can start them again: ${Deleted.join(", ")}.`);
+  if (Signals > 0) sentences.push(`The run ${will} get ${countText(Signals, "signal")} again.`);
+  return [...sentences, ...Dropped.map((dropped) => droppedSentence(dropped, will))];
+}
+
+function droppedSentence({ ID, Op, Kind, Name }: DroppedOut, will: string): string {
+  const named = Name === undefined ? "" : ` ${Name}`;
+  const place = Op === unreadOp ? `that ${ID} has not read` : `that ${ID} has received at ${Op}`;
+  switch (Kind) {
+    case "signal":
+      return `The signal${named} ${place} ${will} be dropped.`;
+    case "request":
+      return `The request${named} ${place} ${will} be dropped. A caller that still waits gets the error unanswered.`;
+    case "promise":
+      return `The value of the promise${named} ${place} ${will} be dropped. The code waits for a new value.`;
+    case "value":
+      return `The value from the channel${named} ${place} ${will} be dropped.`;
+  }
+}

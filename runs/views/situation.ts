@@ -1,0 +1,34 @@
+/**
+ * The facts from which a run, or a plain state, is explained. A reader passes those that it has read.
+ */
+import type { WhyOut } from "../../protocol/inspection.js";
+import type { RunOut } from "../../protocol/runs.js";
+
+/** It has the run, the node's answer to `why`, or both. A plain state has no run. */
+export type Situation = Surroundings &
+  ({ readonly why: WhyOut; readonly run?: RunOut | undefined } | { readonly why?: undefined; readonly run: RunOut });
+
+export interface Surroundings {
+  /** Of a run that is retrying: how many others of its type are. */
+  readonly others?: { readonly count: number; readonly isComplete: boolean } | undefined;
+  /** Of a run at a full limit: the last holder that is named. It may wait at the next limit. */
+  readonly holder?: RunOut | undefined;
+  /** False: the node would refuse a retry. */
+  readonly canRetry?: boolean;
+  readonly blockers?: readonly Blocker[];
+  /** The names of its inboxes, where their channels have fingerprints. */
+  readonly names?: readonly string[] | undefined;
+}
+
+/** A run that the explained one waits for, directly or not. It has a problem, is paused, or waits for a limit. */
+export interface Blocker {
+  readonly run: RunOut;
+  /** The runs between the waiting one and this one, the nearest first. */
+  readonly through: readonly string[];
+}
+
+/** The source of the ID and the status. Only the run tells how it has ended. */
+export function subjectOf(situation: Situation): WhyOut | RunOut {
+  if (situation.why === undefined) return situation.run;
+  return situation.run?.EndedAt === undefined ? situation.why : situation.run;
+}

@@ -1,0 +1,132 @@
+/**
+ * Reads the state of a run as the routes for runs show it: status, input, output and problem. The seed never leaves.
+ */
+import type { StateOut } from "../../protocol/responses.js";
+import { isProcessData, factsOf } from "../format/format.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
+import { isProcessName, typeOf } from "../../protocol/names.js";
+import { owedOf, problemOf } from "./problem.js";
+import { isEnvelope, runOf, taskOf } from "../format/run.js";
+import { shortError } from "../format/shorten.js";
+import { traceIn } from "../format/trace.js";
+import { markLabel, withoutMark } from "../../protocol/labels.js";
+import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/run.js";
+import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
+
+/** A state that is a run. */
+export interface Seen {
+  readonly state: StateOut;
+  /** Its namespace with the colon, and its ID there. The names in its data have no namespace. */
+  readonly space: string;
+  readonly ownId: string;
+  /** Undefined if it has kept nothing, or a codec hides it. */
+  readonly run: StoredData | undefined;
+  /** Undefined until it has ended, or if a codec hides it. */
+  readonly done: DoneData | undefined;
+  readonly codec: string | undefined;
+  readonly status: RunStatus;
+}
+
+/** @param data `state.Data`, decoded if the caller can. @returns undefined if the state is no run */
+export function see(state: StateOut, data: unknown = state.Data): Seen | undefined {
+  const { id: ownId } = splitId(state.ID);
+  const where = { state, space: namespaceOf(state.ID), ownId };
+  if (!ownId.includes("/") || !isProcessName(typeOf(ownId))) return undefined;
+  if (isEnvelope(data))
+    return { ...where, run: undefined, done: undefined, codec: data.codec, status: statusOf(state) };
+  if (!isProcessData(data) || !isWellFormed(data)) return undefined;
+  const [kept, done] = [runOf(data), "result" in data ? data : undefined];
+  const codec = isEnvelope(kept) ? kept.codec : undefined;
+  return {
+    ...where,
+    run: codec === undefined ? kept : undefined,
+    done,
+    codec,
+    status: done ? endOf(done) : statusOf(state),
+  };
+}
+
+/** Anybody may write a state. One whose data only begins like that of a run must not break a list. */
+function isWellFormed(data: { readonly [Member in "version" | "result" | "retries"]?: unknown }): boolean {
+  const { version, result = {}, retries } = data;
+  const steps = Object.values((retries ?? {}) as Record<string, Partial<StepRetry> | null>);
+  if (!steps.every((step) => typeof step?.is === "string" && typeof step.error?.message === "string")) return false;
+  const { error = { message: "" } } = (result ?? { error: null }) as { readonly error?: WrittenError | null };
+  return typeof version === "string" && typeof result === "object" && typeof error?.message === "string";
+}
+
+/** Without the data of its end. */
+function statusOf({ Status, Labels }: StateOut): RunStatus {
+  if (Status !== "done") return Status;
+  return Labels?.[markLabel] === "cancelled" || Labels?.[markLabel] === "owed" ? "cancelled" : "completed";
+}
+
+function endOf({ result, failed, end }: DoneData): RunStatus {
+  if (!("error" in result)) return "completed";
+  return end ?? (!failed && result.error.code === "cancelled" ? "cancelled" : "failed");
+}
+
+export function isEnd(status: RunStatus): boolean {
+  return status === "completed" || status === "failed" || status === "cancelled" || status === "terminated";
+}
+
+/** It has ended, and one of its compensations has failed. */
+export function isOwing({ state, done, status }: Seen): boolean {
+  return isEnd(status) && owedOf(state, done) !== undefined;
+}
+
+export function summaryOf(seen: Seen, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
+  const { state, space, run, done, codec, status } = seen;
+  const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
+  const CodeVersion = run && factsOf(run).isUnpinned ? undefined : (run ?? done)?.version;
+  const Activity = run && taskOf(run)?.activity;
+  const Labels = withoutMark(state.Labels);
+  const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers });
+  return {
+    ...{ ID, Type: typeOf(ID), Status: status },
+    ...(CodeVersion && { CodeVersion }),
+    ...(Activity !== undefined && { Activity }),
+    ...(run?.parent !== undefined && { Parent: space + run.parent }),
+    ...(Object.keys(Labels).length > 0 && { Labels }),
+    ...(Priority !== undefined && { Priority }),
+    ...{ CreatedAt, UpdatedAt, ...(isEnd(status) && { EndedAt: UpdatedAt }), Version },
+    ...(done && "error" in done.result && { Error: errorOut(shortError(done.result.error)) }),
+    ...(Problem && { Problem }),
+    ...(status === "paused" && PausedReason !== undefined && { PausedReason }),
+    ...(codec !== undefined && { Codec: codec }),
+  };
+}
+
+/** What a single run shows besides its summary and its open records. */
+export function valuesOf({ state: { Vars }, space, run, done }: Seen): Partial<RunOut> {
+  const Input = run && inputOf(run);
+  const result = done?.result;
+  const forkOf = run?.retried?.forkOf;
+  const loops = Object.entries(run?.loops ?? {}).filter(([, frame]) => frame?.carry != null);
+  return {
+    ...(Input !== undefined && { Input }),
+    ...(result && ("error" in result ? { Error: errorOut(result.error) } : !result.none && { Output: result.value })),
+    ...(Vars && Object.keys(Vars).length > 0 && { Vars }),
+    ...(loops.length > 0 && { Loops: Object.fromEntries(loops.map(([op, { carry }]) => [op, carry])) }),
+    ...(forkOf !== undefined && { ForkOf: space + forkOf }),
+  };
+}
+
+/** Of a task: that of its activity. */
+export function inputOf(run: StoredData): RunOut["Input"] {
+  return run.none ? undefined : (taskOf(run) ?? run).input;
+}
+
+export function errorOut(error: WrittenError): ErrorOut {
+  const { message, code, details, fields, cause } = error;
+  const { class: Class, frames: Frames } = traceIn(error);
+  const Details = details ?? fields;
+  return {
+    Message: message,
+    ...(code !== undefined && { Code: code }),
+    ...(Details !== undefined && { Details }),
+    ...(cause && { Cause: errorOut(cause) }),
+    ...(Class !== undefined && { Class }),
+    ...(Frames && { Frames }),
+  };
+}

@@ -1,0 +1,157 @@
+/**
+ * Where the time of a run went: work, queue and wait. The command and the console show these sums.
+ *
+ * Threads and children overlap, so each moment counts once: as work if any step ran, else as queue if any run waited for a
+ * worker, else as a wait.
+ */
+import type { RecordOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
+
+/** Unix milliseconds. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+export type Use = "work" | "queue" | "wait";
+
+/** A part of the time of a record. */
+export interface Piece extends Span {
+  /** `failed` is the work of an attempt that has failed. A `span` covers other records. An `event` takes no time. */
+  readonly kind: Use | "failed" | "span" | "event";
+  readonly isOpen?: boolean;
+}
+
+/** The time between two neighbouring ends of pieces. */
+export interface Slice extends Span {
+  readonly use: Use;
+}
+
+/** Milliseconds. */
+export type TimeSpent = Readonly<Record<Use, number>>;
+
+export interface RunRecords extends Pick<TimelineOut, "ID" | "Records"> {
+  /** Without it, the time for which the run is queued now counts as a wait. */
+  readonly run?: RunSummaryOut | undefined;
+}
+
+/** @param runs see {@link withAwaited} @param whole it ends now if the run is open */
+export function timeSpent(runs: readonly RunRecords[], whole: Span): TimeSpent {
+  const pieces = runs.flatMap(({ Records, run }) => [
+    ...Records.flatMap((record) => piecesOf(record, whole.to)),
+    ...openQueueOf(run, whole.to),
+  ]);
+  const slices = slicesOf(pieces.flatMap((piece) => clipped(piece, whole)));
+  const sumOf = (use: Use): number => lengthOf(slices.filter((slice) => slice.use === use));
+  const work = sumOf("work");
+  const queue = sumOf("queue");
+  return { work, queue, wait: lengthOf([whole]) - work - queue };
+}
+
+/** How long one run has waited for workers in all, even while a step of it ran. */
+export function queuedMs({ Records, run }: RunRecords, nowMs: number): number {
+  const pieces = [...Records.flatMap((record) => piecesOf(record, nowMs)), ...openQueueOf(run, nowMs)];
+  const slices = slicesOf(pieces.filter(({ kind }) => kind === "queue"));
+  return lengthOf(slices.filter(({ use }) => use === "queue"));
+}
+
+/**
+ * The runs whose time counts for `root`: itself, the children that it awaits, and theirs.
+ * `isComplete` is false if `children` lacks one of them. The time of that child then counts as a wait.
+ */
+export function withAwaited<Run extends RunRecords>(
+  root: Run,
+  children: ReadonlyMap<string, Run>,
+): { readonly runs: readonly Run[]; readonly isComplete: boolean } {
+  const runs = new Set([root]);
+  let isComplete = true;
+  for (const { Records } of runs) {
+    for (const record of Records) {
+      const id = record.Kind === "spawn" ? undefined : childOf(record);
+      if (id === undefined || id === root.ID) continue;
+      const child = children.get(id);
+      if (child) runs.add(child);
+      else isComplete = false;
+    }
+  }
+  return { runs: [...runs], isComplete };
+}
+
+/** The receiver of a signal or a request is no child. */
+export function childOf({ Kind, Child }: RecordOut): string | undefined {
+  return Kind === "message" || Kind === "request" || Kind === "answer" ? undefined : Child;
+}
+
+export function isOpen({ Status }: RecordOut): boolean {
+  return Status === "running" || Status === "retrying" || Status === "waiting";
+}
+
+/** The time for which the run has been queued, if it is now. No record has that time until a worker takes the run. */
+export function openQueueOf(run: RunSummaryOut | undefined, nowMs: number): Piece[] {
+  const since = (from: number): Piece[] => [{ kind: "queue", from, to: Math.max(from, nowMs), isOpen: true }];
+  // Workers without its version take the run and give it back, which changes it each time.
+  if (run?.Problem?.Code === "no_version") return since(run.Problem.Since);
+  return run?.Status === "pending" ? since(run.UpdatedAt) : [];
+}
+
+/** Later pieces are drawn over earlier ones. A record without times has none. */
+export function piecesOf(record: RecordOut, nowMs: number): Piece[] {
+  const from = record.StartedAt ?? record.EndedAt ?? record.SentAt;
+  if (from === undefined) return [];
+  // The clocks of the worker, the node and the reader differ, so an end can seem to come before its start.
+  const to = Math.max(from, record.EndedAt ?? (isOpen(record) ? nowMs : from));
+  const whole = { from, to, isOpen: isOpen(record) };
+  const queue: Piece[] = record.QueuedMs ? [{ kind: "queue", from: to, to: to + record.QueuedMs }] : [];
+  if (record.Kind === "step") return [...attemptsOf(record, whole), ...queue];
+  if (record.Kind === "loop") return [{ kind: "span", ...whole }];
+  // Its items have no records, so all of its time counts as work.
+  if (record.Kind === "map") return [{ kind: record.Status === "failed" ? "failed" : "work", ...whole }];
+  return [{ kind: to > from || whole.isOpen ? "wait" : "event", ...whole }, ...queue];
+}
+
+function attemptsOf({ Status, Attempts = [], AttemptAt }: RecordOut, whole: Omit<Piece, "kind">): Piece[] {
+  const failed = Attempts.flatMap(({ StartedAt, EndedAt }): Piece[] => {
+    const from = StartedAt ?? EndedAt;
+    return from === undefined ? [] : [{ kind: "failed", from, to: Math.max(from, EndedAt ?? from) }];
+  });
+  if (Status === "retrying" || Status === "waiting") return [{ kind: "wait", ...whole }, ...failed];
+  const from = Math.min(Math.max(AttemptAt ?? whole.from, whole.from), whole.to);
+  const backoff: Piece[] = from > whole.from ? [{ kind: "wait", from: whole.from, to: from }] : [];
+  const last: Piece = { ...whole, kind: Status === "failed" ? "failed" : "work", from };
+  return [...backoff, ...failed.filter((one) => one.from < from), last];
+}
+
+function clipped(piece: Piece, whole: Span): Piece[] {
+  const from = Math.max(piece.from, whole.from);
+  const to = Math.min(piece.to, whole.to);
+  return from < to ? [{ ...piece, from, to }] : [];
+}
+
+/** From the first piece to the last. */
+export function extentOf(pieces: readonly Piece[]): Span | undefined {
+  if (pieces.length === 0) return undefined;
+  return { from: Math.min(...pieces.map(({ from }) => from)), to: Math.max(...pieces.map(({ to }) => to)) };
+}
+
+export function slicesOf(pieces: readonly Piece[]): Slice[] {
+  const changes = pieces.flatMap((piece) => {
+    const work = Number(piece.kind === "work" || piece.kind === "failed");
+    const queue = Number(piece.kind === "queue");
+    return [
+      { at: piece.from, work, queue },
+      { at: piece.to, work: -work, queue: -queue },
+    ];
+  });
+  changes.sort((a, b) => a.at - b.at);
+  const slices: Slice[] = [];
+  let [working, queued] = [0, 0];
+  for (const [n, { at, work, queue }] of changes.entries()) {
+    [working, queued] = [working + work, queued + queue];
+    const to = changes[n + 1]?.at ?? at;
+    if (to > at) slices.push({ from: at, to, use: working > 0 ? "work" : queued > 0 ? "queue" : "wait" });
+  }
+  return slices;
+}
+
+export function lengthOf(spans: readonly Span[]): number {
+  return spans.reduce((sum, { from, to }) => sum + to - from, 0);
+}

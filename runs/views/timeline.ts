@@ -1,0 +1,377 @@
+/**
+ * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
+ */
+import type { Json, SelectOut } from "../../protocol/responses.js";
+import { attemptsMade } from "../format/attempts.js";
+import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
+import { isOperation, readAs } from "../format/format.js";
+import { isInMap } from "../format/maps.js";
+import { isInboxOf } from "../../protocol/names.js";
+import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
+import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
+import {
+  letterOf,
+  marks,
+  readPlaceName,
+  readRetrySelect,
+  retrySelect,
+  sinceOf,
+  startSelect,
+  taskOf,
+  taskOp,
+} from "../format/run.js";
+import type { Repair } from "../format/repair.js";
+import { shortened } from "../format/shorten.js";
+import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "../format/run.js";
+import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/runs.js";
+import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
+import { heldSignals } from "./unread.js";
+import { storedPast, withPast } from "../format/past.js";
+
+export const valueModes = ["cut", "full", "none"] as const;
+
+/** A message in an inbox. `cut`: its value is only the beginning of a JSON text with so many characters. */
+export interface Unread {
+  readonly inbox: string;
+  readonly letter: Partial<Letter>;
+  readonly cut?: number;
+}
+
+/** What a page must know of the whole journal. */
+export interface JournalIndex {
+  readonly calls: CallIndex;
+  /** Those of {@link interruptedOps} that have an entry. */
+  readonly repeated: ReadonlySet<string>;
+}
+
+export interface Page {
+  readonly entries: readonly JournalEntry[];
+  /** It has the beginning, or the end of the journal. */
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+  /** Default: the other pages have nothing that concerns this one. */
+  readonly index?: JournalIndex | undefined;
+  readonly values: (typeof valueModes)[number];
+  readonly holder?: Holder | undefined;
+  readonly problem?: RunProblemOut | undefined;
+  /** The limit that the run waits for, and the select in which it does. */
+  readonly limit?: { readonly select: string; readonly out: LimitWaitOut } | undefined;
+  readonly unread?: readonly Unread[];
+  readonly repairs?: readonly Repair[];
+  /** The items of a map get records of their own. */
+  readonly hasItems?: boolean | undefined;
+}
+
+/** Characters of a value as JSON, and of the message of an error. */
+const cutLength = 1024;
+
+export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> {
+  const { state, run } = seen;
+  const { entries, isFirst, isLast, index, unread = [] } = page;
+  // Every run that fails has the mark, also if it has nothing to undo.
+  const isIdleUndo = (entry: JournalEntry) =>
+    entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
+  const recorded = entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen)));
+  const open = isLast ? [...retryOf(seen, page), ...repairsOf(seen, page), ...openOf(seen, page)] : [];
+  const present = [...recorded, ...open];
+  const past = isLast ? pastOf(seen, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
+  const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
+  const own = [...joinCalls(past), ...withCalls(present, calls, isLast ? open : openWaits(seen))];
+  const shown = page.hasItems ? own : own.filter((one) => !isInMap(run?.maps, one.Op) || hasTrouble(one, page));
+  const isTask = run !== undefined && taskOf(run) !== undefined;
+  const drafts = [
+    ...(isFirst ? [startOf(seen, entries)] : []),
+    ...inOrder(isTask ? shown.map(unwrapped) : shown),
+    ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
+  ];
+  const totals = Object.entries((isLast && run?.past?.totals) || {});
+  const Totals = totals.map(([is, [Count, Ms, Input, Output = 0]]) => {
+    return { Name: stepNameIn(is) ?? is, Count, Ms, ...(Input !== undefined && { Tokens: { Input, Output } }) };
+  });
+  const Missing = run === undefined ? (["steps"] as const) : entries.some(lacksTime) && (["times"] as const);
+  return {
+    ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, seen, page)) },
+    ...(Totals.length > 0 && { Totals }),
+    ...(Missing && { Missing }),
+    Version: state.Version,
+  };
+}
+
+function hasTrouble({ Op, Status }: Draft, { problem }: Page): boolean {
+  return Status === "failed" || Status === "retrying" || problem?.Op === Op;
+}
+
+/** The client writes the start of a message to an object. That has no time at all, and does not count. */
+function lacksTime(entry: JournalEntry): boolean {
+  if (entry.t !== undefined) return false;
+  if (entry.op === startSelect) return (readAs(entry, "wait")?.firedAt ?? 0) > 0;
+  return readAs(entry, "step")?.result !== undefined;
+}
+
+/** The open steps and waits of a run. It needs no page of the journal. */
+export function nowOf(seen: Seen, more: Pick<Page, "holder" | "problem" | "limit">): RecordOut[] {
+  const page = { ...more, entries: seen.run?.journal ?? [], values: "cut" as const };
+  const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
+  const start = seen.state.Selects.some(({ ID }) => ID === startSelect) ? [startOf(seen, page.entries)] : [];
+  const isOpen = ({ Status }: Draft) => ["running", "retrying", "waiting", "unread"].includes(Status);
+  const drafts = [...start, ...joinCalls([...spawns, ...openOf(seen, page)])].filter(isOpen);
+  return drafts.map((draft) => finished(draft, seen, page));
+}
+
+/** What a run keeps when it is terminated: its open waits go with its selects, and its running steps with its lease. */
+export function terminatedRun(seen: Seen, run: StoredData, nowMs: number): StoredData | undefined {
+  if (run.keep === "result") return undefined;
+  const since = sinceOf(run);
+  const left = seen.state.Selects.flatMap((select): PastEntry[] => {
+    const t = since.get(select.ID);
+    if (t === undefined) return [];
+    return [
+      {
+        op: select.ID,
+        is: labelOfBodies(casesOf(select, seen)),
+        left: true,
+        t,
+        ms: Math.max(0, Math.floor(nowMs) - t),
+      },
+    ];
+  });
+  return {
+    ...run,
+    begun: [...begunOf(run, seen.state.LastDetails).values()],
+    past: storedPast(withPast(run.past, left)),
+  };
+}
+
+// ------------------------------------------------------------------------------------------------------- start and end
+
+function startOf(seen: Seen, entries: readonly JournalEntry[]): Draft {
+  const { state, run, status } = seen;
+  const start: Draft = { Op: startSelect, Kind: "start", Status: "completed", Output: run && inputOf(run) };
+  const entry = entries.find(({ op }) => op === startSelect);
+  const select = state.Selects.find(({ ID }) => ID === startSelect);
+  const fired = readAs(entry, "wait");
+  if (entry && fired) {
+    // A message has no time of its own there, and a fork has those of its original.
+    const EndedAt = fired.firedAt || state.CreatedAt;
+    const QueuedMs = entry.t === undefined ? undefined : Math.max(0, entry.t + (entry.ms ?? 0) - EndedAt);
+    return { ...start, StartedAt: Math.min(state.CreatedAt, EndedAt), EndedAt, QueuedMs };
+  }
+  if (select === undefined || select.Result || isEnd(status))
+    return { ...start, StartedAt: state.CreatedAt, EndedAt: select?.Result?.At ?? state.CreatedAt };
+  const { Cases } = openWait(startSelect, casesOf(select, seen), seen);
+  return { ...start, Status: "waiting", StartedAt: state.CreatedAt, DueAt: dueOf(select), Cases };
+}
+
+function endOf(seen: Seen): Draft[] {
+  const { status, state } = seen;
+  if (status === "pending" || status === "running" || status === "waiting" || status === "paused") return [];
+  const { Output, Error } = valuesOf(seen);
+  return [{ Op: "end", Kind: "end", Status: status, ...instant(state.UpdatedAt), Output, Error }];
+}
+
+/** The waits that a failure has interrupted, and that a retry may have asked for again. */
+export function interruptedOps({ run }: Seen): string[] {
+  return run?.retried ? (run.past?.entries ?? []).flatMap((entry) => (readAs(entry, "left") ? entry.op : [])) : [];
+}
+
+/** @param presentOps these have a later record */
+function pastOf(seen: Seen, presentOps: readonly string[]): Draft[] {
+  const latest = new Map(seen.run?.past?.entries.map((entry) => [entry.op, entry]));
+  for (const op of presentOps) latest.delete(op);
+  return [...latest.values()].flatMap((entry) =>
+    recordsOf(entry, seen).map((one): Draft =>
+      readAs(entry, "left") ? one : { ...one, Output: undefined, Past: true },
+    ),
+  );
+}
+
+function repairsOf({ run }: Seen, { repairs = [] }: Page): Draft[] {
+  const lastRetry = repairs.findLast(({ what, t }) => what === "retry" && t === run?.retried?.at);
+  return repairs.map(({ n, what, t, by, reason, step, version, error }) => ({
+    Op: n === lastRetry?.n ? "retry" : `repair.${n}`,
+    ...(what === "retry" ? { Kind: "retry" } : { Kind: "repair", Name: what }),
+    Status: "completed",
+    ...instant(t),
+    ...{ By: by, Reason: reason, Step: step, CodeVersion: version },
+    Error: error && errorOut(error),
+  }));
+}
+
+/** A fork, or a retry that the repairs of the run do not have. */
+function retryOf({ run, space }: Seen, { repairs }: Page): Draft[] {
+  if (run?.retried === undefined || repairs?.some(({ t }) => t === run.retried?.at)) return [];
+  const { at, error, forkOf } = run.retried;
+  const why = error ? { Error: errorOut(error) } : forkOf !== undefined && { Name: `fork of ${space}${forkOf}` };
+  return [{ Op: "retry", Kind: "retry", Status: "completed", ...instant(at), ...why }];
+}
+
+function unreadOf({ inbox, letter, cut }: Unread, at: number): Draft {
+  const message = letterOut(letter);
+  return {
+    Op: `unread.${at + 1}`,
+    Kind: "message",
+    Name: inbox,
+    Status: "unread",
+    StartedAt: message.SentAt,
+    ...message,
+    Cut: cut,
+  };
+}
+
+// ------------------------------------------------------------------------------------------------------ what is open
+
+function openOf(seen: Seen, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
+  const { run, state, status } = seen;
+  const loops = Object.entries(run?.loops ?? {}).map(([Op, { n, t }]): Draft => {
+    return { Op, Kind: "loop", Status: "running", StartedAt: t, Iteration: n };
+  });
+  const open = [...loops, ...(run ? stepsOf(seen, run, holder) : []), ...waitsOf(seen, entries)];
+  if (!isEnd(status)) return open;
+  const Status = status === "terminated" ? status : "cancelled";
+  return open.map((one) =>
+    one.Status === "completed" || one.Status === "unread"
+      ? one
+      : { ...one, Status, EndedAt: state.UpdatedAt, DueAt: undefined },
+  );
+}
+
+function stepsOf({ state }: Seen, run: StoredData, holder: Holder | undefined): Draft[] {
+  const details = (holder?.details ?? {}) as LeaseDetails;
+  const begun = begunOf(run, details);
+  // The error of a step that runs at most once is stored before it begins.
+  const ended = (run.ended ?? []).filter((entry) => readAs(entry, "step")?.result ?? !begun.has(entry.op));
+  const ops = new Set([...Object.keys(run.retries ?? {}), ...begun.keys()]);
+  for (const { op } of ended) ops.delete(op);
+  const steps = [...ops].map((Op): Draft => {
+    const [retry, attempt] = [run.retries?.[Op], begun.get(Op)];
+    const step = { Op, Kind: "step" as const, Name: stepNameIn((attempt ?? retry)?.is ?? "") };
+    const tries = retry && (retry.tries ?? [{ n: attemptsMade(retry), error: retry.error }]);
+    const attempts = attemptsOf({ ...(attempt ?? tries?.at(-1)), ...(tries && { tries }) });
+    if (attempt && (holder || state.Status === "running"))
+      return { ...step, Status: "running", ...attempts, Output: details[Op] };
+    if (retry === undefined) return { ...step, Status: "waiting", ...attempts };
+    const timer = state.Selects.find(({ ID }) => ID === retrySelect(Op, retry.attempts));
+    // No timer brings the next attempt of a step that was lost in a pause: it waits for the resume.
+    const Status = state.Status === "paused" && timer === undefined ? "waiting" : "retrying";
+    const DueAt = timer ? dueOf(timer) : retry.dueAt;
+    return { ...step, Status, ...attempts, Error: errorOut(retry.error), DueAt };
+  });
+  return [...ended.flatMap((entry) => recordsOf(entry, { space: "", ownId: "" })), ...steps];
+}
+
+function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string, Begun> {
+  const { begun } = (details ?? {}) as LeaseDetails;
+  const later = begun instanceof Array ? begun.filter(({ turn }) => turn === run.turn) : [];
+  return new Map([...(run.begun ?? []), ...later].map((one) => [one.op, one]));
+}
+
+export function openWaits(seen: Seen): Draft[] {
+  return waitsOf(seen, []);
+}
+
+/** Also those that have fired, if no worker has recorded that yet. */
+function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
+  const { state, run, ownId } = seen;
+  const since = sinceOf(run ?? {});
+  const recorded = new Set(entries.map(({ op }) => op));
+  const waits = state.Selects.flatMap((select): Draft[] => {
+    const { ID, Result } = select;
+    if (!isOperation(readPlaceName(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
+    const cases = casesOf(select, seen);
+    const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
+    if (Result === undefined) return [{ ...openWait(ID, cases, seen), ...times }];
+    // A checkpoint leaves the selects of the hand-out in the state.
+    if (state.Status === "running" && !since.has(ID)) return [];
+    const { At: at, Case, Data, Closed } = Result;
+    const entry = { op: ID, is: labelOfBodies(cases), at, case: Case, ...(Closed && { closed: Closed }) };
+    const fired = waitRecord(Data === undefined ? entry : { ...entry, data: Data }, cases, seen);
+    const isUnread = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
+    return [{ ...fired, ...times, ...(isUnread && { Status: "unread" }) }];
+  });
+  const held = isEnd(seen.status)
+    ? heldSignals(ownId, run, seen.done)
+    : [...(run?.unfinished ?? []), ...(run?.received ?? [])];
+  const received = held.flatMap(({ Op, Chan, Data, Select }): Draft[] => {
+    if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];
+    const message = openWait(`unread.${Select}`, [{ Op, Chan }], seen);
+    return [{ ...message, Status: "unread", ...letterOut(letterOf(Data)) }];
+  });
+  return [...waits, ...received];
+}
+
+/** The cases of a select as a journal names them. */
+export function casesOf({ Cases }: SelectOut, { space }: Pick<Seen, "space">): CaseShape[] {
+  const local = (name: string) => (name.startsWith(space) ? name.slice(space.length) : name);
+  return Cases.map(({ Op, Chan, Needs }) => {
+    if (Needs) return { Op, Needs: Needs.map(({ Limit }) => ({ Limit: local(Limit) })) };
+    return Op > 2 ? { Op } : { Op, Chan: typeof Chan === "string" ? local(Chan) : Chan };
+  });
+}
+
+function dueOf({ Cases }: SelectOut): number | undefined {
+  const times = Cases.flatMap(({ Op, At }) => (Op === 3 && At !== undefined ? At : []));
+  return times.length > 0 ? Math.min(...times) : undefined;
+}
+
+// ---------------------------------------------------------------------------------------------------------- finishing
+
+/** The step of a task gives `{ value }`, or `{ pending }` if somebody else completes it. */
+function unwrapped(draft: Draft): Draft {
+  const isWrapped = draft.Op === taskOp && draft.Status === "completed";
+  return isWrapped ? { ...draft, Output: (draft.Output as { readonly value?: Json } | null)?.value } : draft;
+}
+
+/** For records that need no others. */
+function joinCalls(drafts: readonly Draft[]): Draft[] {
+  return withCalls(drafts, indexCalls(newCallIndex(), drafts));
+}
+
+/** The journal has the order of the ends. A record without a start stays behind the one before it. */
+function inOrder(drafts: readonly Draft[]): Draft[] {
+  let last = 0;
+  const timed = drafts.map((draft) => ({ draft, at: (last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0)) }));
+  const rank = ({ Kind }: Draft) => (Kind === "retry" || Kind === "repair" ? 0 : 1);
+  timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft));
+  const ordered = timed.map(({ draft }) => draft);
+  // A loop stands above its iterations, even if they began in the same millisecond.
+  for (const loop of ordered.filter(({ Kind }) => Kind === "loop")) {
+    const first = ordered.findIndex(({ Op }) => Op.startsWith(`${loop.Op}@`));
+    const at = ordered.indexOf(loop);
+    if (first >= 0 && first < at) ordered.splice(first, 0, ...ordered.splice(at, 1));
+  }
+  return ordered;
+}
+
+function finished(draft: Draft, { space }: Seen, page: Pick<Page, "values" | "problem" | "limit">): RecordOut {
+  const { values, problem, limit } = page;
+  const { Op, Kind, Name, Status, From, Output, Error, ...others } = draft;
+  // A call has the operation of its start, and its wait is the next one.
+  const isMarked =
+    problem?.Op === Op || (Kind === "call" && problem?.Op === Op.replace(/\d+$/, (n) => `${Number(n) + 1}`));
+  const record = {
+    ...{ Op, Kind, Name, Status, ...others },
+    // The name of a token has no slash, and no namespace.
+    From: From?.includes("/") ? space + From : From,
+    ...(values === "none" ? { Cut: undefined } : values === "full" ? { Output } : cutValue(Output)),
+    Error: Error && (values === "full" ? Error : cutError(Error)),
+    Problem: isMarked ? problem?.Code : undefined,
+    Limit: limit && Op === (readRetrySelect(limit.select)?.op ?? limit.select) ? limit.out : undefined,
+  };
+  return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as unknown as RecordOut;
+}
+
+function cutValue(Output: Json | undefined): Pick<Draft, "Output" | "Cut"> {
+  const text = JSON.stringify(Output ?? null);
+  return text.length <= cutLength ? { Output } : { Output: shortened(text, cutLength), Cut: text.length };
+}
+
+/** A trace has its own limits. */
+function cutError({ Message, Code, Details, Cause, ...trace }: ErrorOut): ErrorOut {
+  return {
+    Message: shortened(Message, cutLength),
+    ...(Code !== undefined && { Code }),
+    ...(Details !== undefined && JSON.stringify(Details).length <= cutLength && { Details }),
+    ...(Cause && { Cause: cutError(Cause) }),
+    ...trace,
+  };
+}

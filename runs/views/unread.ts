@@ -1,0 +1,23 @@
+/**
+ * The signals that a run has not read: those in its inboxes, and those that had left them when the run ended.
+ */
+import type { ResultOut } from "../../protocol/responses.js";
+import { replyKeyIn } from "../format/ask.js";
+import { isInboxOf } from "../../protocol/names.js";
+import { caseOps } from "../format/operation.js";
+import type { DoneData, StoredData } from "../format/run.js";
+
+/** The signals among these results. @param id without its namespace, as in the results */
+export function signalsIn(id: string, results: readonly ResultOut[] = []): ResultOut[] {
+  return results.filter(
+    ({ Op, Chan, Data }) => Op === caseOps.recv && isInboxOf(id, String(Chan)) && !replyKeyIn(Data),
+  );
+}
+
+/** The signals that have left the inboxes of a run, and that its code has not got or has not finished with. */
+export function heldSignals(id: string, run: StoredData | undefined, done: DoneData | undefined): ResultOut[] {
+  const received = signalsIn(id, [...(run?.unfinished ?? []), ...(run?.received ?? [])]);
+  // A termination keeps all results of the state. The worker that held it may have stored some of them.
+  const stored = new Set([...(run?.journal ?? []).map(({ op }) => op), ...received.map(({ Select }) => Select)]);
+  return [...received, ...signalsIn(id, done?.unread).filter(({ Select }) => !stored.has(Select))];
+}

@@ -1,0 +1,163 @@
+/**
+ * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
+ */
+import type { CaseOut, SelectOut, StateOut } from "../../protocol/responses.js";
+import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
+import { gateChannel, isOfLimit, readGateId, readQueueChannel, readRuleId } from "../../protocol/frozen/limits.js";
+import { resultOwner, splitId } from "../../protocol/frozen/names.js";
+import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
+import { isAnswerOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
+import { caseOps } from "../format/operation.js";
+import { present } from "../../protocol/frozen/present.js";
+import type { LimitWaitOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
+
+/**
+ * What a case of the run `id` waits for, in the terms of its code: a signal, a child, a promise or an object.
+ * @param names see {@link inboxNamesIn}
+ * @returns undefined for a channel that the code uses as a channel
+ */
+export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly string[]): string | undefined {
+  const owner = ownerOf(Chan ?? "");
+  if (!Chan || owner === undefined || isOfLimit(Chan)) return undefined;
+  const request = requestNameIn(Chan, names);
+  if (request !== undefined)
+    return Op === "send" ? `${owner} to take the request ${request}` : `the request ${request}`;
+  if (isAnswerOf(owner, Chan)) return `the answer of ${owner}`;
+  if (Op === "send") {
+    if (Chan === inboxChannel(owner)) return `its turn at ${owner}`;
+    return isInboxOf(owner, Chan) ? `${owner} to take the signal ${inboxName(owner, Chan, names)}` : undefined;
+  }
+  if (isInboxOf(id, Chan)) return `the signal ${inboxName(id, Chan, names)}`;
+  if (isPromiseOf(id, Chan)) return isMessage(id) ? "the answer of its object" : "a promise";
+  if (Chan === inboxChannel(id)) return "its next message";
+  return resultOwner(Chan) === owner ? `the result of ${owner}` : undefined;
+}
+
+type AnyCase = { readonly Op: string; readonly Chan?: string | null };
+
+/** Any case of a wait of the run `id`, as a noun. */
+export function caseText(id: string, one: RecordCaseOut, names?: readonly string[]): string {
+  const { Op, Chan, Inbox } = one;
+  if (Op === "time") return "its timer";
+  if (Op === "default") return "the default";
+  if (Chan === null) return "the nil channel";
+  if (Chan === undefined) return "a hidden channel";
+  return awaitedText(id, one, Inbox ? [Inbox] : names) ?? `${Op === "send" ? "a receiver on" : "a value from"} ${Chan}`;
+}
+
+/** The node knows of nobody who uses the other side of this very channel. */
+export function isUnserved({ Partners }: WaitOut): boolean {
+  return Partners.every(({ Because }) => Because === "similar");
+}
+
+/** The inboxes that the run `id` waits at in these records. */
+export function inboxesOf(id: string, records: readonly RecordOut[]): { inbox: string; chan: string }[] {
+  const cases = records.flatMap(({ Status, Cases = [] }) => (Status === "waiting" ? Cases : []));
+  return cases.flatMap(({ Op, Chan, Inbox }) =>
+    Op === "recv" && Chan && isInboxOf(id, Chan) && !requestNameIn(Chan, [Inbox])
+      ? { inbox: Inbox ?? inboxName(id, Chan, []), chan: Chan }
+      : [],
+  );
+}
+
+/** The names of the inboxes in these waits that their channels do not tell. */
+export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
+  return records.flatMap(({ Cases = [] }) => Cases.flatMap(({ Inbox }) => Inbox ?? []));
+}
+
+/** Whether the run has a wait that only other runs can end. It spares most reads the search of cluster/inspect/stuck.ts. */
+export function mayBeStuck({ ID, Status, Selects }: StateOut): boolean {
+  if (Status !== "waiting") return false;
+  if (isMessage(ID) || isSchedule(ID)) return true;
+  const needsRun = ({ Needs, Chan }: CaseOut) => Needs !== undefined || (ownerOf(String(Chan)) ?? ID) !== ID;
+  return Selects.some(({ Cases }) => Cases.some(needsRun) && !Cases.some(({ Op }) => Op === caseOps.time));
+}
+
+export function isSchedule(id: string): boolean {
+  return typeOf(splitId(id).id) === scheduleName;
+}
+
+/** A run is placed exactly if at most so many runs of its priority are ahead of it, or behind it. */
+export const placesMax = 10_000;
+
+/** The gate that a run waits for at this channel: in one of its queues, or for its answer. */
+export function gateAt(chan: unknown): string | undefined {
+  if (typeof chan !== "string" || !isOfLimit(chan)) return undefined;
+  const answer = gateChannel("", "answer");
+  return chan.endsWith(answer) ? chan.slice(0, -answer.length) : readQueueChannel(chan)?.gate;
+}
+
+/** A run that waits for a limit of its definition. */
+export interface AtLimit {
+  readonly select: SelectOut;
+  readonly limit: NonNullable<ReturnType<typeof readGateId>>;
+  readonly nowMs: number;
+  /** Its take has several limits, and this is only the first one. */
+  readonly isGuess?: boolean;
+}
+
+/**
+ * The select of the run that has a take, and the limit of its first need.
+ * @param use the limit at which the take stands, if that is known
+ */
+export function atTake(selects: readonly SelectOut[], nowMs: number, use?: LimitUseOut): AtLimit | undefined {
+  for (const select of selects.filter(({ Result }) => Result === undefined)) {
+    const take = select.Cases.find(({ Needs, NotBefore = 0 }) => Needs !== undefined && NotBefore <= nowMs);
+    const [need, other] = take?.Needs ?? [];
+    const { ID, Key } = use ?? { ID: need?.Limit ?? "", Key: need?.Key };
+    const name = need && readRuleId(splitId(ID).id);
+    if (name) return { select, limit: { ...name, key: Key }, nowMs, isGuess: !use && other !== undefined };
+  }
+  return undefined;
+}
+
+export interface AtGate extends AtLimit {
+  readonly gate: string;
+  /** Undefined: the gate has taken it from the queue. */
+  readonly priority: number | undefined;
+}
+
+export function atGate(selects: readonly SelectOut[], nowMs: number): AtGate | undefined {
+  for (const select of selects.filter(({ Result }) => Result === undefined)) {
+    const { Chan } = select.Cases.find((one) => gateAt(one.Chan) !== undefined) ?? {};
+    const gate = gateAt(Chan) ?? "";
+    const limit = readGateId(splitId(gate).id);
+    if (limit) return { select, gate, priority: readQueueChannel(Chan)?.priority, limit, nowMs };
+  }
+  return undefined;
+}
+
+export type LimitFacts = { readonly [K in keyof LimitWaitOut]?: LimitWaitOut[K] | undefined };
+
+export function limitWaitOut({ limit, nowMs, isGuess }: AtLimit, facts: LimitFacts = {}): LimitWaitOut {
+  const all = { Name: limit.name, Kind: limit.kind, Key: limit.key, ...facts };
+  const name = `the ${all.Kind} limit ${all.Name}${all.Key === undefined ? "" : `, key ${all.Key}`}`;
+  const parts = [useText(all), ...stopTexts(all, nowMs), placeText(all)].filter(Boolean);
+  const Message = `Waits for ${name}${isGuess ? ", or for another of its limits" : ""}${parts.length > 0 ? ": " : ""}${parts.join("; ")}.`;
+  return present({ ...all, Message }) as LimitWaitOut;
+}
+
+const number = (count: number) => count.toLocaleString("en");
+
+function useText({ Kind, Value, InUse }: LimitFacts): string | undefined {
+  if (Value === undefined || Value === "none") return Value && "it was lifted";
+  if (parseInt(Value) === 0) return `it is set to ${Value}, so no run starts`;
+  if (Kind === "rate") return Value;
+  return InUse === undefined ? `${Value} at once` : `${number(InUse)} of ${number(Number(Value))} in use`;
+}
+
+function stopTexts({ HeldUntil, UnservedSince }: LimitFacts, nowMs: number): (string | false)[] {
+  return [
+    HeldUntil !== undefined && `a step holds the queue for another ${number(Math.ceil((HeldUntil - nowMs) / 1000))} s`,
+    UnservedSince !== undefined && "no worker serves the limit",
+  ];
+}
+
+/** `place 3 of 12` */
+export function placeText({ Place, Ahead, Waiting }: LimitFacts): string | undefined {
+  if (Waiting === undefined) return undefined;
+  if (Place !== undefined) return `place ${number(Place)} of ${number(Waiting)}`;
+  return Ahead === undefined
+    ? `one of ${number(Waiting)}`
+    : `more than ${number(Ahead)} of ${number(Waiting)} are ahead`;
+}

@@ -1,0 +1,313 @@
+/**
+ * Calls about processes: start, await, cancel, and settle their promises.
+ */
+import { withRestart } from "../../runs/format/start.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
+import { codingOf, serviceOf, type Access } from "./access.js";
+import { collectCalls } from "./collect.js";
+import { decode, sealed } from "../values/codec.js";
+import { readMessage, writeSent } from "../values/coding.js";
+import { decodeValues, encodeSent } from "../values/encoded-values.js";
+import { sending } from "../values/size.js";
+import { limitMs, type Duration } from "../values/duration.js";
+import { readError, SlctError, unless } from "../values/errors.js";
+import { writeThrown } from "../values/frames.js";
+import { explainBriefly } from "../../runs/views/explanation.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
+import type { HistoryLink } from "../../runs/format/history.js";
+import { historyOption } from "./histories.js";
+import { inboxCalls } from "./inboxes.js";
+import { withDefinition } from "./limits.js";
+import { endedError } from "../values/topics.js";
+import { intercept } from "../values/intercept.js";
+import { copyOfInput, restore, store, toJson } from "../values/json.js";
+import { isDoneData, isProcessData } from "../../runs/format/format.js";
+import { cancelChannel, resultOwner } from "../../protocol/frozen/names.js";
+import { heartbeatChannel } from "../../protocol/names.js";
+import { processId, type ProcessRef } from "../values/reference.js";
+import { taskOf, type Completion } from "../../runs/format/run.js";
+import { bugReason } from "../../runs/format/pauses.js";
+import type { MutationOptions, ReadOptions } from "./request.js";
+import { checkUpload } from "./plain-uploads.js";
+import { repairCalls } from "./repairs.js";
+import { retryCalls } from "./retries.js";
+import { restart } from "../../runs/requests/restart.js";
+import { runCreator } from "./start-only.js";
+import { streamCalls } from "./streams.js";
+import {
+  newData,
+  newSpawn,
+  newStates,
+  refOf,
+  type MessageRef,
+  type RunOptions,
+  type Started,
+  writtenState,
+} from "../values/start.js";
+import type { StateCalls } from "./states.js";
+import type { Clock } from "./clock.js";
+import type * as web from "../values/web.js";
+import { cancel } from "../../runs/requests/end.js";
+import { create, checkChange } from "../../runs/requests/states.js";
+
+/** Options of the start of a process. */
+export interface StartOptions extends RunOptions {
+  /**
+   * The key of the run: `17` starts `order/17`. A second start with the same key has no effect. Default: a random key.
+   */
+  readonly id?: string;
+  /** With `restart`, an ended run with this key is deleted, and a new one starts. One that owes a compensation throws `owed`. */
+  readonly ifEnded?: "restart";
+  /** The URL of a `serve` handler, which the service calls to execute the run. Default: a worker polls for the run. */
+  readonly callback?: string;
+  /**
+   * A value that identifies this start, such as the body of your HTTP request. If the run was started with another one,
+   * the call throws `exists`. Default: a second start has no effect, whatever its input.
+   */
+  readonly request?: Json;
+  /** Aborts the call. The run may have started anyway. */
+  readonly signal?: web.AbortSignal;
+}
+
+/** Options of the wait for a result. */
+export interface ResultOptions extends ReadOptions {
+  /** How long to wait. Default: without a limit. */
+  readonly wait?: Duration;
+}
+
+/** Options of `client.vars`. `wait` is the time for `until`. */
+export interface VarsOptions<Vars> extends ResultOptions {
+  /**
+   * Waits until this function returns a true value for the variables. It can miss a value that changes again at once.
+   */
+  readonly until?: (vars: Vars) => unknown;
+}
+
+/** Options of a cancellation. */
+export interface CancelOptions {
+  /** If the run does not exist yet, a run that starts later with this ID is cancelled at once. */
+  readonly ahead?: boolean;
+  /** Aborts the call. The run may have been cancelled anyway. */
+  readonly signal?: web.AbortSignal;
+}
+
+const heartbeatWait = "10s";
+
+/** How long the wait for a result looks only for the end of the process, ms. It doubles up to the longest. */
+const firstLookMs = 1000;
+const lookMaxMs = 32_000;
+/** The most awaited processes that one error looks up. */
+const lookupsMax = 3;
+/** Timeout of each lookup. It is short, because it delays a caller whose wait is over. */
+const lookupMs = 1000;
+
+export type ProcessCalls = ReturnType<typeof processCalls>;
+
+export function processCalls(access: Access) {
+  const own = { ...starts(access), ...runs(access), ...promises(access) };
+  return {
+    ...own,
+    ...retryCalls(access),
+    ...repairCalls(access),
+    ...inboxCalls(access),
+    ...streamCalls(access),
+    ...collectCalls(access),
+  };
+}
+
+function starts(access: Access) {
+  const { calls: states, codecs, newSeed, interceptors } = access;
+  const createRun = runCreator(access.requester);
+
+  /** Processes that were started without a request, or ran on older workers, have none. */
+  async function checkRequest(id: string, request: string): Promise<void> {
+    const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
+    if (!isProcessData(data) || data.request === undefined) return;
+    if ((await decodeValues(codecs, data.request)) === request) return;
+    throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
+  }
+
+  /** handles.ts has the signatures that users see. */
+  async function start<Input, Output>(
+    given: (ProcessRef<Input, Output> & MessageRef) | string,
+    input?: Input,
+    options: StartOptions = {},
+  ): Promise<Started<Output>> {
+    const process = refOf(given);
+    const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
+    const id = processId(process.name, key, process.to?.prefix);
+    const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
+    const link = (options as { readonly [historyOption]?: HistoryLink })[historyOption];
+    const first = withRestart(newData(process, newSeed(), copyOfInput(input)), ifEnded);
+    const data = { ...first, ...(link && { input: link }), ...(request !== undefined && { request }) };
+    const headers = { ...options.headers };
+    const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
+    const limits = signal === undefined ? {} : { signal };
+    if (ifEnded === "restart") checkChange(serviceOf(access, limits), id, "restart");
+    return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
+      const spawn = newSpawn(process, id, data, Object.assign({}, options, { headers }));
+      const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
+      const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: process.to !== undefined };
+      await checkUpload(access, upload, limits);
+      const { created, isCompared } = await sending(`the input of ${id}`, data.input, async () => {
+        const coding = codingOf(access, limits);
+        const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
+        const service = serviceOf(access, limits);
+        const body = Object.assign({}, state, { Spawn: others });
+        return createRun({ ref: process, spawn, written: state?.Data, options }, () =>
+          ifEnded === "restart" ? restart(service, id, body, access.warn) : create(service, id, body),
+        );
+      });
+      if (!created && request !== undefined && !isCompared) await checkRequest(id, request);
+      return { id, created };
+    });
+  }
+
+  return { start };
+}
+
+function runs(access: Access) {
+  const { calls, codecs, clock, interceptors } = access;
+  return {
+    /**
+     * Waits for the end of a run, and returns its result.
+     * @throws Failure if the run has failed; SlctError `not_ready` after `wait`, or if a bug has paused the run;
+     *   `not_found` if the run does not exist or was deleted
+     */
+    async result<Output = Json>(process: string | Started<Output>, options: ResultOptions = {}): Promise<Output> {
+      const id = typeof process === "string" ? process : process.id;
+      const state = await ended(calls, clock, id, options);
+      const data: unknown = await decode(codecs, state.Data);
+      if (!isDoneData(data)) {
+        throw new SlctError("bad_answer", `state ${id} is not that of a run`);
+      }
+      const result = (await readMessage(codingOf(access, options), data.result as Json)) as Completion;
+      if ("error" in result) throw readError(result.error);
+      return restore(result) as Output;
+    },
+
+    /**
+     * Cancels a run: its open wait throws the {@link Failure} `cancelled`, and `p.signal` aborts. A paused run is
+     * resumed for that.
+     * @returns false if the run does not exist, has ended, or was cancelled before
+     */
+    async cancel(id: string, reason: Json = null, options: CancelOptions = {}): Promise<boolean> {
+      const { ahead = false, ...others } = options;
+      const chan = cancelChannel(id);
+      return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
+        checkChange(serviceOf(access, others), id, "cancel");
+        const sent = reason === null ? reason : await encodeSent(codecs, chan, toJson(reason, "a reason"));
+        const done = ahead
+          ? undefined
+          : await cancel(serviceOf(access, others), id, { reason: sent }).catch(
+              unless("not_found", "ended", "forbidden"),
+            );
+        if (done !== undefined) return done;
+        // A state that is no run may wait there too, and a token may be for the channel alone.
+        if (!ahead && !(await calls.getChannel(chan, others).catch(unless("not_found")))?.Receivers) return false;
+        return (await calls.closeChannel(chan, reason, others).catch(unless("closed"))) !== undefined;
+      });
+    },
+
+    /**
+     * Reads `p.vars` of a run.
+     * @throws SlctError `not_ready` if the variables do not meet `until` within `wait`; `ended` if the run ends first
+     */
+    async vars<Vars = { readonly [name: string]: Json }>(id: string, given: VarsOptions<Vars> = {}): Promise<Vars> {
+      const { until, wait = Infinity, ...options } = given;
+      const end = clock.now() + limitMs(wait);
+      for (let next = {}; ;) {
+        const state = await calls.getState(id, { ...options, ...next, journal: false });
+        const vars = (state.Vars ?? {}) as Vars;
+        if (until === undefined || until(vars)) return vars;
+        if (state.Status === "done" || state.Status === "failed") throw endedError(`run ${id} has ended`);
+        const leftMs = end - clock.now();
+        if (leftMs <= 0) throw notReady(state);
+        next = { after: state.Version, wait: leftMs };
+      }
+    },
+  };
+}
+
+function promises(access: Access) {
+  const { calls: channels, codecs } = access;
+  return {
+    /**
+     * Resolves a promise of a run, or completes an activity by its token.
+     * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
+     */
+    async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
+      const [what, coding] = ["the value of a promise", codingOf(access, options)];
+      const stored = store(value, what);
+      await checkUpload(access, { id: promise, value: stored.value, needsAll: true }, options);
+      await sending(what, stored.value, async () =>
+        channels.closeChannel(promise, { ...(await writeSent(coding, promise, stored, true)) }, options),
+      );
+    },
+
+    /**
+     * Reports the progress of an activity whose function has returned `pending()`.
+     * @returns false if the activity did not take the heartbeat within `wait`, because it has ended or was cancelled
+     */
+    async heartbeat(
+      token: string,
+      details: Json = null,
+      options: {
+        /** How long the activity has to take the heartbeat. Default 10 s. */
+        readonly wait?: Duration;
+        /** Aborts the call. */
+        readonly signal?: web.AbortSignal;
+      } = {},
+    ): Promise<boolean> {
+      const sent = channels.send(heartbeatChannel(token), details, { wait: heartbeatWait, ...options });
+      return (await sent.then(() => true, unless("not_ready"))) ?? false;
+    },
+
+    /**
+     * Rejects a promise of a run, or an activity by its token. The code that awaits it gets a {@link Failure}.
+     * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
+     */
+    async reject(promise: string, error: unknown, options: MutationOptions = {}): Promise<void> {
+      await channels.closeChannel(promise, await sealed(codecs, { error: writeThrown(error) }), options);
+    },
+  };
+}
+
+/** Waits until a process has ended. Now and then looks if its code has a bug: then it may not end for days. */
+async function ended(
+  states: StateCalls,
+  clock: Clock,
+  id: string,
+  { wait = Infinity, ...options }: ResultOptions,
+): Promise<StateOut> {
+  const end = clock.now() + limitMs(wait);
+  for (let lookMs = firstLookMs; ; lookMs = Math.min(2 * lookMs, lookMaxMs)) {
+    const leftMs = Math.max(0, end - clock.now());
+    const waitMs = Math.min(leftMs, lookMs);
+    const asked = { journal: false, until: "done", wait: waitMs } as const;
+    const state = await states.getState(id, Object.assign({}, options, asked));
+    if (state.Status === "done") return state;
+    // A worker that has lost its lock takes the state for a moment, also just after its end.
+    const isHeld = state.Selects.length === 0 && clock.now() < end;
+    if (state.PausedReason?.startsWith(bugReason)) throw notReady(state);
+    // A caller with `wait: 0` is polling, so skip the extra requests.
+    if (leftMs <= lookMs && !isHeld)
+      throw notReady(state, limitMs(wait) > 0 ? await awaitedBy(state, states, options) : []);
+  }
+}
+
+/** @param awaited the states of the runs whose results it waits for */
+function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError {
+  const { Status, PausedReason, LastError } = state;
+  return new SlctError("not_ready", `run ${explainBriefly(state, awaited)}`, {
+    details: { Status, PausedReason, LastError },
+  });
+}
+
+/** Reads the processes whose results `state` waits for. Skips a failed lookup: it only adds to a message. */
+async function awaitedBy(state: StateOut, states: StateCalls, options: ReadOptions): Promise<StateOut[]> {
+  const open = state.Status === "waiting" ? state.Selects.filter(({ Result }) => Result === undefined) : [];
+  const ids = open.flatMap(({ Cases }) => Cases).flatMap(({ Chan }) => resultOwner(Chan) ?? []);
+  const look = (id: string) => states.getState(id, { ...options, journal: false, timeoutMs: lookupMs }).catch(() => []);
+  return (await Promise.all(ids.slice(0, lookupsMax).map(look))).flat();
+}

@@ -1,0 +1,215 @@
+/**
+ * The process that runs a flow. It starts the processes of the steps, and handles their results and the commands to the
+ * flow.
+ *
+ * It is a loop with a {@link FlowRun} as its carry. Each iteration handles one event: the end of a step, a command, the
+ * timeout, or a cancellation.
+ *
+ * Flows of version 1 move to this code while they wait. So from a carry of version 1, an iteration must start the same
+ * processes as version 1 did.
+ */
+import { encodedErrorMessage } from "../../protocol/encoded-values.js";
+import type { Json } from "../../protocol/responses.js";
+import type { Cases, Received } from "../values/cases.js";
+import { Failure } from "../values/errors.js";
+import { inboxChannel } from "../../protocol/names.js";
+import { processId, type ProcessRef } from "../values/reference.js";
+import type { LoopContext, Settled } from "../workflow/context.js";
+import { process, type MigrationValues, type ProcessDefinition } from "../workflow/definition.js";
+import { unlessClosed } from "../workflow/effects.js";
+import type { OwnContext } from "../workflow/instance.js";
+import { applyCommand, type Command } from "./commands.js";
+import { levelsOf } from "./graph.js";
+import type { Answer, MessageData } from "./message.js";
+import { beginSteps, beginUndo, checkOutput, endRun, endStep, endUndo } from "./run.js";
+import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.js";
+import { readAnswers, stepRef } from "./step-workflow.js";
+import { readSteps, type FlowStep } from "./step.js";
+
+export interface FlowInput {
+  readonly steps: readonly FlowStep[];
+  readonly request: MessageData;
+  readonly timeoutMs?: number;
+  readonly onFailure?: "undo" | "suspend";
+}
+
+/** A command, with the ID of the promise that gets the answer. */
+interface SentCommand {
+  readonly command: Command;
+  readonly reply: string;
+}
+
+/** Answers of the last steps, by ID. */
+export type FlowOutput = { readonly [step: string]: MessageData };
+
+/** The name by which clients start it. Workers of every release take version 1. */
+export const flowRef: ProcessRef<FlowInput, FlowOutput> = { name: "flow", version: "1" };
+
+/** The longest wait for an event while steps are being stopped: the process of one may be paused, or have no worker. */
+const stoppingMax = "1m";
+
+const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
+  flowRef.name,
+  { version: 2, migrate },
+  async (p, { steps, request, timeoutMs, onFailure = "undo" }) => {
+    (p as OwnContext).instance.forbidRetry();
+    const first: FlowRun = {
+      request,
+      status: "running",
+      onFailure,
+      ends: 0,
+      steps: steps.map((step): StepRun => ({ step, status: "pending", begun: 0 })),
+      ...(timeoutMs !== undefined && { endAt: p.now() + timeoutMs }),
+    };
+    const output = await p.loop<FlowRun, { readonly [step: string]: Answer }>(first, async (run, inner) => {
+      checkOutput(run);
+      for (const one of beginSteps(run)) begin(inner, run, one);
+      const undo = beginUndo(run);
+      if (undo) begin(inner, run, undo, true);
+      const outcome = outcomeOf(run);
+      showVars(inner, run);
+      for (const { undo } of outcome instanceof Failure ? run.steps : [])
+        if (typeof undo === "object") (p as OwnContext).instance.owe(undo);
+      if (outcome instanceof Failure) throw outcome;
+      if (outcome !== undefined) return inner.done(outcome);
+      const wasEnding = run.ending !== undefined;
+      await handleEvent(inner, run);
+      if (run.ending && !wasEnding) stopSteps(inner, run);
+      return run;
+    });
+    // All steps are done, so a cancellation comes too late. It interrupts only one wait.
+    return readAnswers(p, output).catch(() => readAnswers(p, output));
+  },
+);
+
+export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = { ...flowCode, hasNoSteps: true };
+
+interface CommandInput {
+  /** ID of the execution. */
+  readonly flow: string;
+  readonly command: Command;
+}
+
+export const commandRef: ProcessRef<CommandInput, null> = { name: "flow.command", version: "1" };
+
+/** Changes a running flow: it sends a command to the flow and waits for the answer. */
+export const commandProcess: ProcessDefinition<CommandInput, null> = process(
+  commandRef.name,
+  { version: commandRef.version },
+  async (p, { flow, command }) => {
+    (p as OwnContext).instance.forbidRetry();
+    const checked = command.do === "append" ? { ...command, steps: readSteps(command.steps) } : command;
+    const promise = p.promise<null>();
+    const over = p.result(flow);
+    const told: SentCommand = { command: checked, reply: promise.id };
+    const sent = await p.select({ told: p.send<SentCommand>(inboxChannel(flow), told), over });
+    // The flow may have taken the command and then ended. Its answer counts more than its end.
+    const r = sent.tag === "over" ? sent : await p.select({ answer: promise, over }, { choice: "order" });
+    if (r.tag === "over") throw new Failure(`flow ${flow} is over`, { code: "over" });
+    if (!r.ok) throw r.error;
+    return r.value;
+  },
+);
+
+/** In version 1, steps that were stopped were not undone. */
+function migrate({ carry }: MigrationValues<Json>): { readonly carry?: Json } {
+  if (carry === undefined) return {};
+  const run = carry as unknown as FlowRun;
+  for (const one of run.steps) {
+    if (one.status === "aborted" && one.begun > 0 && one.undo === undefined) one.maybeDone = true;
+  }
+  return { carry };
+}
+
+/** The key of the process that runs a step. Repetitions and compensations of a step have their own. */
+function keyOf(key: string, { step, begun, undone }: StepRun, undo = false): string {
+  const which = undo ? ["undo", undone] : [begun > 1 && begun];
+  return [key, step.id, ...which].filter(Boolean).join("/");
+}
+
+/** Starts the process that does a step, or undoes it. */
+function begin(p: LoopContext, run: FlowRun, one: StepRun, undo = false): void {
+  const { step, response, keys } = one;
+  const endpoint = (undo ? step.compensate : undefined) ?? step.endpoint;
+  const input = { ...inputOf(run, one, p.info.id), ...(undo && response && { response }) };
+  const again = !undo && keys !== undefined && { keys };
+  const begun = p.spawn(stepRef, { endpoint, input }, { id: keyOf(p.info.key, one, undo), ...again });
+  if (!undo) Object.assign(one, { process: begun.id, keys: begun.keys });
+}
+
+/** Waits for the next event: the end of a step or its undo, a command, the timeout, or a cancellation. */
+async function handleEvent(p: LoopContext, run: FlowRun): Promise<void> {
+  const { key, id } = p.info;
+  const cases: Record<string, Cases[string]> = {
+    told: run.isDeaf ? p.recv(null) : p.recv<SentCommand>(inboxChannel(id)),
+    late: limitOf(p, run),
+  };
+  for (const one of run.steps) {
+    const result = (undo: boolean) => p.result<MessageData>(processId(stepRef.name, keyOf(key, one, undo)));
+    if (one.status === "running") cases[`ended ${one.step.id}`] = result(false);
+    if (one.undo === "running") cases[`undone ${one.step.id}`] = result(true);
+  }
+  try {
+    const fired: { readonly tag: string } = await p.select(cases);
+    if (fired.tag === "told") return handleCommand(p, run, fired as unknown as Received<SentCommand>);
+    if (fired.tag === "late") return handleTimeout(run);
+    const [is, step = ""] = fired.tag.split(" ");
+    const settled = fired as unknown as Settled<MessageData>;
+    (is === "ended" ? endStep : endUndo)(run, step, settled.ok ? settled.value : settled.error);
+  } catch (error) {
+    if (!(error instanceof Failure) || error.code !== "cancelled") throw error;
+    const { message, details = null } = error;
+    endRun(run, "aborted", new Failure(message, { code: "aborted", details }));
+  }
+}
+
+/** The timeout does not interrupt the undo. */
+function limitOf(p: LoopContext, run: FlowRun): Cases[string] {
+  if (run.ending) return isRunning(run) ? p.after(stoppingMax) : p.recv(null);
+  return run.endAt === undefined ? p.recv(null) : p.at(run.endAt);
+}
+
+function handleTimeout(run: FlowRun): void {
+  if (!run.ending) return endRun(run, "aborted", new Failure("the flow took too long", { code: "timeout" }));
+  // It waits no longer for steps that were stopped: they are undone as they are.
+  const error = new Failure(`the step went on for ${stoppingMax} after it was stopped`, { maybeDone: true });
+  for (const { step, status } of run.steps) if (status === "running") endStep(run, step.id, error);
+}
+
+/** Carries out a command. Anyone can send to the channel, so a malformed message must not end the flow. */
+function handleCommand(p: LoopContext, run: FlowRun, received: Received<SentCommand>): void {
+  if (!received.ok) {
+    run.isDeaf = true;
+    return;
+  }
+  const { command, reply } = received.value ?? {};
+  if (typeof reply !== "string") return;
+  let answer = () => p.resolve(reply, null);
+  try {
+    applyCommand(run, command);
+  } catch (refusal) {
+    answer = () => p.reject(reply, refusal as Error);
+  }
+  unlessClosed(answer);
+}
+
+function stopSteps(p: LoopContext, { steps }: FlowRun): void {
+  for (const one of steps.filter(({ status }) => status === "running")) {
+    const id = processId(stepRef.name, keyOf(p.info.key, one));
+    unlessClosed(() => p.cancel(id, "the flow comes to its end"));
+  }
+}
+
+/** Updates the `Vars` that the API and the console show. */
+function showVars(p: LoopContext, run: FlowRun): void {
+  const { coversAll } = (p as OwnContext).instance.settings;
+  const byStep = (read: (one: StepRun) => string | undefined) =>
+    Object.fromEntries(run.steps.map((one) => [one.step.id, read(one)]));
+  Object.assign(p.vars, {
+    status: run.status,
+    levels: levelsOf(run.steps.map(({ step }) => step)),
+    steps: byStep(({ status }) => status),
+    errors: byStep((one) => (coversAll ? errorOf(one) && encodedErrorMessage : errorOf(one))),
+    effects: byStep(effectOf),
+  });
+}

@@ -1,0 +1,124 @@
+/**
+ * The process that runs one step of a flow: it calls the step's endpoint, within its limits.
+ */
+import { durationText } from "../../protocol/duration.js";
+import type { Json } from "../../protocol/responses.js";
+import type { Case, Fired } from "../values/cases.js";
+import { Failure } from "../values/errors.js";
+import { toPlainJson } from "../values/json.js";
+import type { ProcessRef } from "../values/reference.js";
+import { activity } from "../library/activity.js";
+import type { ProcessContext, Settled, StepContext } from "../workflow/context.js";
+import { process, type ProcessDefinition } from "../workflow/definition.js";
+import { unlessClosed } from "../workflow/effects.js";
+import { targetOf, type Endpoint, type Target } from "./endpoint.js";
+import { inputText, responseOf } from "./message.js";
+import type { Answer, MessageData, StepInput, StepInputData, StoredInput } from "./message.js";
+import { post, type HttpClient } from "./http.js";
+
+export interface StepCall {
+  readonly endpoint: Endpoint;
+  readonly input: StoredInput;
+}
+
+/** An attempt of a step over HTTP, for logs, metrics and traces. */
+export interface CallReport {
+  readonly flow: string;
+  readonly step: string;
+  readonly uri: string;
+  /** Number of the attempt, from 1. */
+  readonly attempt: number;
+}
+
+/** How steps call HTTP endpoints. */
+export interface CallOptions {
+  /** Sends the requests to `http://` and `https://` endpoints. Without it, such steps fail with `no_client`. */
+  readonly fetch?: HttpClient;
+  /** Called before each attempt over HTTP. If it throws, the attempt fails. */
+  readonly onCall?: (report: CallReport) => void;
+}
+
+/** The name by which flows start it. */
+export const stepRef: ProcessRef<StepCall, MessageData> = { name: "flow.step", version: "2" };
+
+export function stepProcess(options: CallOptions): ProcessDefinition<StepCall, MessageData> {
+  const { name, version } = stepRef;
+  const run = (p: ProcessContext, call: StepCall) => perform(p, call, options);
+  return { ...process(name, { version, migrate: () => ({}) }, run), mustEnd: true };
+}
+
+/** Reads large answers from the processes that have given them. */
+export async function readAnswers(
+  p: ProcessContext,
+  answers: { readonly [step: string]: Answer },
+): Promise<{ readonly [step: string]: MessageData }> {
+  const read = Object.entries(answers).map(async ([step, one]) => {
+    return [step, "from" in one ? await p.result<MessageData>(one.from) : one] as const;
+  });
+  return Object.fromEntries(await Promise.all(read));
+}
+
+async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall, options: CallOptions) {
+  const { responses, response, ...rest } = stored;
+  const undone = response && (await readAnswers(p, { response }));
+  const input: StepInputData = { ...rest, responses: await readAnswers(p, responses), ...undone };
+  const target = targetOf(endpoint.uri);
+  if (target.kind === "http") {
+    const { timeout, retry = {} } = endpoint;
+    const run = (context: StepContext) => {
+      options.onCall?.({ flow: input.flow, step: input.step, uri: endpoint.uri, attempt: context.attempt });
+      return post(target.url, input, context, options.fetch);
+    };
+    return p.step("post", run, { retry, ...(timeout !== undefined && { timeout }) });
+  }
+  const decoded = JSON.parse(inputText(input)) as StepInput;
+  if (target.kind === "chan") return publish(p, target.chan, endpoint, decoded);
+  return responseOf(await answerOf(p, target, endpoint, decoded));
+}
+
+async function answerOf(
+  p: ProcessContext,
+  target: Extract<Target, { readonly kind: "activity" | "process" }>,
+  endpoint: Endpoint,
+  input: StepInput,
+): Promise<Json> {
+  const isActivity = target.kind === "activity";
+  const { retry = {}, timeout = Infinity, heartbeat = Infinity } = endpoint;
+  const ref: ProcessRef<StepInput, Json> = isActivity
+    ? activity<StepInput, Json>(target.queue, target.name, { retry, timeout, heartbeat })
+    : { name: target.name, version: target.version };
+  toPlainJson(input, `the input of step ${input.step}`);
+  const { id, result } = p.spawn(ref, input);
+  // An activity has its time limit itself.
+  const cases = { answer: result, ...(!isActivity && { late: limit(p, endpoint.timeout) }) };
+  const r = await p.select(cases as Waits).catch((reason: Failure) => ({ tag: "cancelled", reason }) as const);
+  if (r.tag === "answer") return valueOf(r);
+  // Until the end of what it called, the step runs, so that nothing before it is undone.
+  unlessClosed(() => p.cancel(id, r.tag === "late" ? "the step took too long" : r.reason.message));
+  const end = await p.select({ answer: result });
+  if (r.tag === "late" && !end.ok) throw late(ref.name, endpoint.timeout, true);
+  return valueOf(end);
+}
+
+type Waits = { readonly answer: Case<Settled<Json>>; readonly late: Case<Fired> };
+
+function valueOf(settled: Settled<Json>): Json {
+  if (settled.ok) return settled.value;
+  throw settled.error;
+}
+
+async function publish(p: ProcessContext, chan: string, { timeout }: Endpoint, input: StepInput): Promise<MessageData> {
+  const sent = p.send<Json>(chan, input as unknown as Json);
+  const r = await p.select({ sent, late: limit(p, timeout) });
+  if (r.tag === "late") throw late(`channel ${chan}`, timeout);
+  return { header: {}, body: "null" };
+}
+
+function limit(p: ProcessContext, timeout: Endpoint["timeout"]) {
+  return timeout === undefined ? p.recv(null) : p.after(timeout);
+}
+
+function late(what: string, timeout: Endpoint["timeout"], maybeDone = false): Failure {
+  const details = { Kind: "step", Details: null };
+  return new Failure(`${what} took longer than ${durationText(timeout)}`, { code: "timeout", details, maybeDone });
+}

@@ -1,0 +1,141 @@
+/**
+ * Completes a rewind: removes from the journal what followed from the failures that the client has removed.
+ *
+ * The code runs as a probe: without effects, and with no answer where it had failed. What it still asks for did not depend
+ * on the failure, and stays. So finished work of other threads is not done again.
+ */
+import type { ResultOut } from "../../protocol/responses.js";
+import { readAs } from "../../runs/format/format.js";
+import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
+import { caseOps, labelOf, nameIn, namesChannel, parseLabel } from "../../runs/format/operation.js";
+import { isOwedMark, reopened } from "../../runs/format/owed.js";
+import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
+import { inOrder, valuesIn } from "../../runs/rules/rewind/values.js";
+import { startSelect, type Gaps, type JournalEntry, type Received, type RunningData } from "../../runs/format/run.js";
+import { callsOf } from "./operations.js";
+import { brokenBy, type Origin, type Run } from "./run.js";
+
+/**
+ * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency keys.
+ * @param replayed the run with its whole journal, if that has no marks: it has added them
+ */
+export function withGapsOfCompensations(
+  given: RunningData,
+  replayed: Run | undefined,
+): Pick<Origin, "data" | "mayHaveBegun"> {
+  const broken = replayed && brokenBy(replayed);
+  if (broken) throw broken;
+  const { journal, loops, at, removed } = reopened({ ...given, journal: replayed?.journal.entries ?? given.journal });
+  const steps = new Map(removed.filter((entry) => readAs(entry, "step")).map(({ op, is }) => [op, { op, is }]));
+  const data = { ...given, journal, loops, gaps: { children: {}, ...given.gaps, at } };
+  return { data, mayHaveBegun: { steps, next: [] } };
+}
+
+/**
+ * Changed code may fit only the first part of what followed the failure.
+ * @param given the data with which the probe began
+ * @returns the data with a shorter journal for another probe, or undefined if the code fits all
+ * @throws SlctError if the code does not fit what was before the failure
+ */
+export function withFittingJournal(run: Run, given: RunningData): RunningData | undefined {
+  const broken = brokenBy(run);
+  if (broken === undefined) return undefined;
+  const at = given.journal.findIndex(({ op }) => op === broken.details["Op"]);
+  // A compensation that has finished must not run again under another operation.
+  if (at < (given.gaps?.at ?? Infinity) || given.retried?.isOwed) throw broken;
+  return { ...withDropped(run, given, given.journal.slice(at)), journal: given.journal.slice(0, at) };
+}
+
+/** The data with what it needs if these entries leave its journal: their values return, and no other work gets their keys. */
+export function withDropped(run: Run, data: RunningData, dropped: readonly JournalEntry[]): RunningData {
+  return { ...data, ...keyOwnersOf(data, dropped), received: withReturned(run, data, dropped) };
+}
+
+/** The children that the code waits for, and about which the rewind has not decided. */
+export function wantedChildren(run: Run): Child[] {
+  const { data } = run.origin;
+  const kept = keptEntries(run);
+  const calls = new Set(callsOf(run).calls);
+  const labels = new Set(kept.map(({ is }) => is));
+  // The code may cancel a child on purpose, and then wait for its end.
+  const isCalled = (id: string) => calls.has(id) && !labels.has(labelOf({ kind: "close", chan: cancelChannel(id) }));
+  const isWanted = (id: string) => !(id in (data.gaps?.children ?? {})) && (run.bound.has(id) || isCalled(id));
+  // Workers up to 0.2 have not noted the IDs of their children.
+  const starts = kept.flatMap((entry) => {
+    const child = run.probe?.spawned.get(entry.op);
+    return child !== undefined && isWanted(child) && !isAwaited(run, kept, child) ? { ...entry, child } : [];
+  });
+  return childrenIn(data.seed, starts);
+}
+
+/**
+ * @param run a probe that fits its journal
+ * @param decided tells for each of the {@link wantedChildren} whether it continues
+ * @returns the data without `gaps`
+ */
+export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData {
+  const { gaps, ...data } = run.origin.data;
+  if (gaps === undefined || run.probe === undefined) return data;
+  const { asked, spawned } = run.probe;
+  const kept = keptEntries(run);
+  const stays = new Set(kept);
+  // A call that has ended with its caller is made again, unless a recorded select has its ID.
+  const isLost = (id: string | undefined) =>
+    id !== undefined && !(decided[id] ?? gaps.children[id] ?? !run.bound.has(id)) && !isAwaited(run, kept, id);
+  // A retry that only compensates must not repeat a call from before the interruption.
+  const interruptedAt = data.retried?.isOwed ? kept.findIndex(({ op }) => op === cancelSelect) : -1;
+  const loops = Object.entries(data.loops ?? {});
+  const dropped = data.journal.filter((entry) => !stays.has(entry));
+  const ended = loops.flatMap(([op, frame]) => (asked.has(op) ? [] : frame));
+  const received = withReturned(run, run.origin.data, dropped, ended);
+  return {
+    ...data,
+    ...keyOwnersOf(data, dropped),
+    // Another send at that place has another value.
+    received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
+    // A reset has freed the places of the state.
+    ...(data.takes && { takes: undefined }),
+    journal: kept.filter(({ op }, at) => at < interruptedAt || !isLost(spawned.get(op))),
+    loops: Object.fromEntries(loops.filter(([op]) => asked.has(op))),
+  };
+}
+
+/** Each commit repeats them. The first ones are those at which the code takes another way. */
+const keyOwnersMax = 1000;
+
+/** A `catch` may have used the operations at which the code now does other work. The first owner of an operation keeps it. */
+function keyOwnersOf(
+  { keyOwners }: RunningData,
+  dropped: readonly JournalEntry[],
+): Pick<RunningData, "keyOwners" | "minRelease"> {
+  const work = dropped.filter(({ is }) => nameIn(is) !== undefined);
+  const room = Math.max(0, keyOwnersMax - Object.keys(keyOwners ?? {}).length);
+  if (work.length === 0) return {};
+  const owners = Object.fromEntries(work.slice(0, room).map(({ op, is }) => [op, is]));
+  return { keyOwners: { ...owners, ...keyOwners }, minRelease: "0.5" };
+}
+
+function keptEntries({ origin: { data }, probe }: Run): JournalEntry[] {
+  const isAsked = (op: string) => (op === startSelect || probe?.asked.has(op)) && !probe?.unasked.has(op);
+  const stays = (entry: JournalEntry) => isOwedMark(entry) || entry.op === cancelSelect || isAsked(entry.op);
+  return data.journal.filter((entry, at) => at < (data.gaps?.at ?? Infinity) || stays(entry));
+}
+
+function isAwaited({ probe }: Run, entries: readonly JournalEntry[], id: string): boolean {
+  return entries.some(({ op, is }) => {
+    const operation = probe?.asked.get(op) ?? parseLabel(is);
+    return operation !== undefined && namesChannel(operation, resultChannel(id));
+  });
+}
+
+/** The values that the code has still to get, with those of the entries and loops that are dropped. */
+function withReturned(
+  { origin }: Run,
+  { seed, gaps, received = [] }: RunningData,
+  entries: readonly JournalEntry[],
+  loops: readonly Received[] = [],
+): readonly ResultOut[] {
+  return gaps?.dropsSignals
+    ? received
+    : inOrder([...valuesIn({ id: origin.id, seed }, entries, loops).returned, ...received]);
+}

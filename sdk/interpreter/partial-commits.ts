@@ -1,0 +1,111 @@
+/**
+ * Divides what the code does at once into several commits, if one would be too large: 20,000 children, or 1,000 results.
+ *
+ * The code cannot be stopped within a turn. So whenever a commit is full, the run is noted as it is at that moment, and the code
+ * goes on. The worker then stores these portions in their order, and keeps the lock until the last commit. If it dies between
+ * two, the next worker replays the journal, and the code makes the rest again. Nothing waits and no step begins before that.
+ */
+import type { ResultOut } from "../../protocol/responses.js";
+import { lostEntry } from "../../runs/format/attempts.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { dataOf } from "./data.js";
+import { isBuiltIn, noLoad, portionLists, type Load, type Portion, type PortionList, type Run } from "./run.js";
+
+/**
+ * A commit is full with so much. The service takes 1,024 items in each list, and a message to an object is two states. Proxies
+ * often refuse more than 1 MiB.
+ */
+const loadMax = { items: 500, weight: 256 * 1024 } as const;
+/** The service takes 50,000 values in a body of 256 KiB. So a value counts as at least so many characters. */
+const valueWeight = 6;
+
+/** Whether the next commit has room for this value too. */
+export function fits(run: Run, value: unknown): boolean {
+  return run.portions.length === 0 && weightOf(run.unstored.load) + weigh(value) <= loadMax.weight;
+}
+
+export function isFull({ unstored: { load } }: Run): boolean {
+  return load.items >= loadMax.items || weightOf(load) >= loadMax.weight;
+}
+
+/** To be called before something is added to the changes of a run. Ends the portion if that is full. */
+export function makeRoom(run: Run): void {
+  if (run.origin.hasOneCommit || !isFull(run)) return;
+  // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
+  if (isBuiltIn(run.origin.process) && run.unstored.load.items < loadMax.items) return;
+  run.portions.push(portionOf(run));
+  run.unstored.load = noLoad();
+}
+
+/** Counts an entry of the journal, or with `isItem` something for a list of the commit. */
+export function addLoad({ unstored: { load } }: Run, value: unknown, isItem = false): void {
+  load.unweighed.push(value);
+  if (isItem) load.items += 1;
+}
+
+/**
+ * Whether the lists of all portions fit into one commit. That commit can be smaller than a portion: a loop that starts a child
+ * with its large carry has dropped the carry by then.
+ */
+export function canJoinPortions({ portions, unstored }: Run): boolean {
+  const items = portionLists.reduce((sum, list) => sum + unstored[list].size, 0);
+  return portions.length > 0 && items <= loadMax.items;
+}
+
+/** The service has stored the first portion. */
+export function dropPortion({ portions, unstored }: Run): void {
+  const portion = portions.shift();
+  for (const list of portionLists) for (const key of portion?.[list] ?? []) unstored[list].delete(key);
+}
+
+function weightOf(load: Load): number {
+  for (const value of load.unweighed.splice(0)) load.weight += weigh(value);
+  return load.weight;
+}
+
+function weigh(value: unknown): number {
+  const text = JSON.stringify(value ?? null);
+  let values = 1;
+  for (let at = text.indexOf(","); at >= 0; at = text.indexOf(",", at + 1)) values += 1;
+  return Math.max(text.length, values * valueWeight);
+}
+
+function portionOf(run: Run): Portion {
+  const { unstored, portions, open, registered } = run;
+  const newKeys = (list: PortionList) => {
+    const taken = portions.reduce((sum, portion) => sum + portion[list].length, 0);
+    return [...unstored[list].keys()].slice(taken);
+  };
+  const received = [...run.takeover.received, ...unreadOf(run)];
+  const partial = { selects: [...registered.keys()] };
+  const { takes } = run.stored.data;
+  const data = dataOf(run, []);
+  return {
+    data: {
+      ...data,
+      ...(takes && { takes }),
+      ...(received.length > 0 && { received }),
+      partial,
+      minRelease: data.minRelease ?? "0.4",
+    },
+    registered: new Map(registered),
+    begun: [...open.atMostOnce]
+      .filter((step) => step.isAnnounced && !run.ended.has(step.op))
+      .map((step) => lostEntry(step)),
+    ended: newKeys("ended"),
+    effects: newKeys("effects"),
+    cancels: newKeys("cancels"),
+    bound: newKeys("bound"),
+    disowned: newKeys("disowned"),
+  };
+}
+
+/** Results that are still to come in this delivery, for selects that a replay of the portion no longer asks for. */
+function unreadOf(run: Run): ResultOut[] {
+  return run.agenda.flatMap((task) => {
+    if (task.kind !== "result") return [];
+    const { Select, Op, Ok } = task.result;
+    const isWithdrawn = run.unstored.cancels.has(Select) && !run.unstored.handled.has(Select);
+    return Op === caseOps.recv && Ok && (isWithdrawn || run.takeover.isLeft(Select)) ? [task.result] : [];
+  });
+}

@@ -1,0 +1,583 @@
+/**
+ * One hand-out of a run: who holds it, and what happens if an answer is lost. All of its transitions are here.
+ *
+ *     queued → opening → working ⇄ starting
+ *                        working ⇄ storing | lingering → stored
+ *                        any of these → aborting → rescuing → noting → pausing → releasing
+ *
+ * The service decides who holds a run: the one with the current lock. This worker believes that it does until `endsAtMs`.
+ *
+ * | lost or late           | what follows                                                                              |
+ * | ---------------------- | ----------------------------------------------------------------------------------------- |
+ * | a hand-out             | Its lease runs out, or polls.ts finds and releases it. A late one is extended before use. |
+ * | the answer to a store  | The client repeats the request, which takes effect once. If it gives up, the code throws, |
+ * |                        | and nothing more is written, because nobody knows what the service has.                   |
+ * | an extension           | It is sent again. When the lease is over, the worker asks for a new lock.                 |
+ * | the lock               | Under a new one the work goes on, if nobody has stored anything and no result is unseen.  |
+ * |                        | Otherwise the run is lost: its steps are aborted, and nothing is written.                 |
+ * | a rescue               | The note tells the next worker to count what has begun.                                   |
+ * | a note (returns.ts)    | After a lost rescue, the lease of a first attempt runs out, which tells the same.         |
+ * | a pause                | The run is released with a backoff. The next worker meets the same error, and pauses it.  |
+ * | a release              | The lease runs out.                                                                       |
+ *
+ * Invariants: at most one store is in flight; a step starts only while no store is, and before `endsAtMs`; a run is released
+ * only if the next worker will know of the steps that have begun.
+ */
+import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import { pauseReason, type PauseCode } from "../../runs/format/pauses.js";
+import { isAboutQuota } from "../../runs/views/problem.js";
+import { begunMax, returnedIn } from "../../runs/format/run.js";
+import { isTerminated } from "../../runs/format/pauses.js";
+import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
+import { wellFormed } from "../values/excerpt.js";
+import type { Asker, Core } from "./core.js";
+import type {
+  Call,
+  HandOut,
+  Once,
+  Outcome,
+  Patch,
+  Remains,
+  Report,
+  RequestId,
+  RunEffect,
+  RunEvent,
+  Step,
+} from "./types.js";
+import { lastingRefusal, noteOf, type Leaving } from "./returns.js";
+import { Watch } from "./watch.js";
+
+type Phase =
+  /** It came with the answer to a put-back, and waits for a slot. */
+  | { readonly is: "queued"; readonly state: StateOut }
+  /** Its code begins when the lease is safe. */
+  | { readonly is: "opening"; readonly state: StateOut }
+  | { readonly is: "working" }
+  /** Its steps begin when the lease is safe. */
+  | { readonly is: "starting"; readonly steps: readonly Step[] }
+  /** `lingering`: the put-back waits for the next result, and uses no slot. */
+  | { readonly is: "storing" | "lingering"; readonly store: Store }
+  /** It is put back, and its code is finishing. `next` came with the answer. */
+  | { readonly is: "stored"; readonly next: StateOut | undefined }
+  | { readonly is: "aborting"; readonly error: unknown }
+  | { readonly is: "rescuing" | "pausing"; readonly leaving: Leaving }
+  | { readonly is: "noting"; readonly leaving: Leaving; readonly request: RequestId }
+  | { readonly is: "releasing" | "gone" };
+
+interface Store {
+  readonly patch: Patch;
+  readonly keepsLock: boolean;
+  once: Once;
+  waitMs: number;
+  /** Undefined while it waits for a new lock. */
+  request: RequestId | undefined;
+  sentMs: number;
+  relocks: number;
+  /** An attempt has got no answer, and may have been applied. */
+  isUnanswered: boolean;
+}
+
+type Renewal =
+  | { readonly is: "extending"; readonly request: RequestId; readonly sentMs: number; readonly phase: Phase }
+  | { readonly is: "relocking"; readonly request: RequestId; readonly tries: number; readonly error: unknown };
+
+/** The session, as a hand-out sees it. */
+export interface Holdings {
+  /** No later hand-out of the same run has arrived. */
+  isCurrent(held: Held): boolean;
+  /** A hand-out that has come with the answer to a put-back or to a request for a lock. */
+  arrive(state: StateOut, by: "store" | "lock"): void;
+}
+
+/** A hand-out that is read later than this may be with another worker: this program was blocked or frozen. */
+const lateMs = 2000;
+/** A lease is as good as new while this part of its time is left. */
+const freshPart = 0.9;
+/** Pause between two heartbeats of steps, each of which is an entry of the log. */
+const heartbeatEveryMs = 1000;
+/** How often a new lock is asked for. */
+const relocksMax = 3;
+/** How long a run waits for a slot. Then other workers may have it. */
+const queuedMsMax = 1000;
+/** Time for a rescue, a pause or a release. Then the run is left to the end of its lease. */
+export const leavingMsMax = 2000;
+/** `PausedReason` has at most 1,024 characters. */
+const reasonLengthMax = 1000;
+
+export class Held implements Asker {
+  readonly handOut: HandOut;
+  readonly id: string;
+  /** How often the run was handed out since it was last put back. */
+  readonly attempt: number;
+  readonly arrivedMs: number;
+  phase: Phase;
+  readonly #core: Core;
+  readonly #holdings: Holdings;
+  readonly #createdAt: number;
+  /** Log index of the last result with which it was handed out. */
+  readonly #index: number;
+  #lock: string;
+  /** Of the state, when it got this lock. */
+  #version: number;
+  /** After the last checkpoint. A result that has come since has raised it. */
+  #storedVersion: number;
+  #endsAtMs: number;
+  #renewal: Renewal | undefined;
+  /** No extension is sent before this, because the last one has failed. */
+  #retryAtMs = 0;
+  /** `Data` as it was stored last. */
+  #data: unknown;
+  /** A store may or may not have been applied. */
+  #isUncertain = false;
+  /** Selects whose results the code has. A put-back under a new lock would remove the others unseen. */
+  readonly #delivered: Set<string>;
+  /** By operation, the oldest first. */
+  readonly #steps = new Map<string, Step & { readonly begunMs: number }>();
+  readonly #watch: Watch;
+  /** The last heartbeat of each step, for the next holder. */
+  #details: Record<string, Json> | undefined;
+  readonly #lastDetails: object | undefined;
+  /** The details of the last extension. */
+  #sentDetails: Json | undefined;
+  #heartbeat = { isUnsent: false, sentMs: -Infinity };
+
+  constructor(core: Core, holdings: Holdings, state: StateOut) {
+    this.#core = core;
+    this.#holdings = holdings;
+    this.handOut = core.next();
+    this.id = state.ID;
+    this.attempt = state.Attempt ?? 1;
+    this.arrivedMs = core.nowMs;
+    this.phase = { is: "queued", state };
+    this.#createdAt = state.CreatedAt;
+    this.#index = state.Results.at(-1)?.Index ?? 0;
+    this.#lock = state.Lock ?? "";
+    this.#version = this.#storedVersion = state.Version;
+    this.#endsAtMs = this.#endOfHandOut(state);
+    this.#data = state.Data;
+    this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
+    this.#delivered = new Set(state.Results.map(({ Select }) => Select));
+    this.#watch = new Watch(core, this, state);
+  }
+
+  /** It has a slot. */
+  open(): void {
+    if (this.phase.is === "queued") this.#enter({ is: "opening", state: this.phase.state });
+  }
+
+  /** Gives back a run whose code has not begun. A suspect waits until others were tried. */
+  decline(isSuspect = false): void {
+    this.#release(isSuspect ? this.#core.experience.backoffMs(this.id, this.#index, "suspect") : 0);
+  }
+
+  /** Sends and starts what is due. To be called after every event. @returns when the next thing is due */
+  advance(): number {
+    const { phase } = this;
+    const { nowMs } = this.#core;
+    if (phase.is === "queued") {
+      if (nowMs < this.arrivedMs + queuedMsMax && !this.#core.isStopping) return this.arrivedMs + queuedMsMax;
+      this.decline();
+      return Infinity;
+    }
+    if (this.#isSafe()) this.#proceed();
+    if ("store" in phase && phase.store.request === undefined && this.#renewal?.is !== "relocking")
+      this.#sendStore(phase.store);
+    if (this.#extendAtMs() <= nowMs) this.#extend();
+    const [oldest] = this.#isWorking ? this.#steps.values() : [];
+    return Math.min(this.#extendAtMs(), this.#watch.advance(oldest?.begunMs));
+  }
+
+  // ---- the code
+
+  step(event: RunEvent): void {
+    const { phase } = this;
+    const { nowMs, experience } = this.#core;
+    switch (event.kind) {
+      case "due":
+        return void (phase.is === "working" && this.#enter({ is: "starting", steps: event.steps }));
+      case "stepEnded": {
+        const step = this.#steps.get(event.op);
+        this.#steps.delete(event.op);
+        return step && experience.stepEnded(step.name, nowMs - step.begunMs);
+      }
+      case "heartbeat":
+        this.#details = { ...this.#details, [event.op]: event.details };
+        return void (this.#heartbeat.isUnsent = true);
+      case "look":
+        if (this.#isWorking) this.#watch.look(event.isForced);
+        return this.#watch.isLooking ? undefined : this.#tell({ kind: "looked" });
+      case "delivered":
+        for (const select of event.selects) this.#delivered.add(select);
+        return this.#watch.told(event.selects);
+      case "store":
+        return void (phase.is === "working" && this.#store(event));
+      case "closed":
+        this.#enter({ is: "gone" });
+        return phase.is === "stored" && phase.next ? this.#holdings.arrive(phase.next, "store") : undefined;
+      case "threw":
+        return phase.is === "aborting"
+          ? this.#leave(phase.error, { rescue: event.rescue })
+          : this.#leave(event.error, event);
+    }
+  }
+
+  /** The code runs, or waits for a checkpoint. */
+  get #isWorking(): boolean {
+    const { phase } = this;
+    return phase.is === "working" || phase.is === "starting" || (phase.is === "storing" && phase.store.keepsLock);
+  }
+
+  /** It has not begun to give the run up. A put-back may be under way. */
+  get #isHolding(): boolean {
+    const { is } = this.phase;
+    return is === "opening" || is === "working" || is === "starting" || is === "storing" || is === "lingering";
+  }
+
+  /** Whether the lease lasts long enough for what waits for it. */
+  #isSafe(): boolean {
+    const { phase } = this;
+    const { nowMs, settings, experience } = this.#core;
+    if ((phase.is !== "opening" && phase.is !== "starting") || this.#renewal?.is === "relocking") return false;
+    if (this.#needsRecord) return false;
+    if (this.#endsAtMs - nowMs >= settings.leaseMs * freshPart) return true;
+    // The last lease may have ended because the code itself blocks its program for longer.
+    const isQuick =
+      phase.is === "opening" ? this.attempt === 1 : phase.steps.every(({ name }) => experience.isQuick(name));
+    return isQuick && nowMs < this.#endsAtMs;
+  }
+
+  get #needsRecord(): boolean {
+    return this.phase.is === "starting" && this.phase.steps.some(({ needsRecord }) => needsRecord);
+  }
+
+  #proceed(): void {
+    const { phase } = this;
+    if (phase.is === "opening") this.#tell({ kind: "open", state: phase.state });
+    else if (phase.is === "starting") {
+      for (const step of phase.steps) this.#steps.set(step.op, { begunMs: this.#core.nowMs, ...step });
+      this.#tell({ kind: "startSteps" });
+    } else return;
+    this.#enter({ is: "working" });
+  }
+
+  answered(request: RequestId, call: Call, outcome: Outcome): void {
+    const { phase } = this;
+    if (call.kind === "watch") {
+      if ("answer" in outcome && isTerminated(outcome.answer as StateOut)) return this.abort(terminated);
+      const { isLooking } = this.#watch;
+      const results = this.#watch.answered(call, outcome);
+      if (results.length > 0) this.#tell({ kind: "results", results });
+      if (isLooking) this.#tell({ kind: "looked" });
+      if ("error" in outcome && isSlctError(outcome.error, "not_found")) this.abort(outcome.error);
+    } else if (phase.is === "noting" && request === phase.request) this.#noted(phase.leaving, "answer" in outcome);
+    else if (call.kind === "extend") this.#extended(outcome);
+    else if (call.kind === "lock") this.#relocked(request, outcome);
+    else if ("store" in phase) this.#stored(phase.store, call, outcome);
+    else if (phase.is === "rescuing") this.#note({ ...phase.leaving, isRecorded: "answer" in outcome });
+    else if (phase.is === "pausing") this.#return(phase.leaving, "answer" in outcome);
+    else this.#enter({ is: "gone" });
+  }
+
+  // ---- storing
+
+  #store({ patch, keepsLock, next }: Extract<RunEvent, { kind: "store" }>): void {
+    const core = this.#core;
+    const { lingerMs, concurrency } = core.settings;
+    const waitMs = keepsLock || next || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
+    // A run that waits may be changed by others before a repetition comes, and the first answer may hold its next hand-out.
+    const once: Once = keepsLock
+      ? { by: "version", version: Math.max(this.#version, this.#storedVersion) }
+      : next === "never"
+        ? { by: "lock" }
+        : this.#newKey();
+    const store = { patch, keepsLock, once, waitMs, request: undefined, sentMs: 0, relocks: 0, isUnanswered: false };
+    this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
+    // The answer of a put-back has the results that arrive in the meantime.
+    if (!keepsLock) this.#watch.cancel();
+  }
+
+  /** The client repeats this request. */
+  unanswered(request: RequestId): void {
+    if ("store" in this.phase && this.phase.store.request === request) this.phase.store.isUnanswered = true;
+  }
+
+  #newKey(): Once {
+    return { by: "key", key: this.#core.next() };
+  }
+
+  #sendStore(store: Store): void {
+    const { patch, keepsLock, once, waitMs } = store;
+    store.sentMs = this.#core.nowMs;
+    store.request = this.#core.send(this, {
+      kind: "store",
+      id: this.id,
+      lock: this.#lock,
+      patch,
+      keepsLock,
+      once,
+      waitMs,
+    });
+  }
+
+  #stored(store: Store, call: Call, outcome: Outcome): void {
+    store.request = undefined;
+    if ("answer" in outcome) {
+      const answer = outcome.answer as PutAnswerOut | StateOut;
+      this.#tell({ kind: "stored" });
+      if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
+      this.#data = store.patch.Data ?? this.#data;
+      this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));
+      this.#storedVersion = answer.Version;
+      this.#watch.checkpointed(answer.Version);
+      return this.#enter({ is: "working" });
+    }
+    const { error } = outcome;
+    const isAtQuota = isSlctError(error, "overloaded") && isAboutQuota(error.message);
+    if (!isAtQuota && this.#core.isWaitRefused(call, outcome)) return void (store.waitMs = 0);
+    // No copy of this request can take effect now. With the new version it could lose against the next result again.
+    if (isSlctError(error, "version_mismatch") && store.once.by === "version")
+      return void (store.once = this.#newKey());
+    if (isSlctError(error, "lock_error") && store.relocks++ < relocksMax) {
+      store.once = this.#newKey();
+      return "lock" in call && call.lock === this.#lock ? this.#relock(error) : undefined;
+    }
+    // These refusals can last for days. Without a rescue, each hand-out would repeat the last steps.
+    const isRefused = (isAtQuota || isSlctError(error, "not_ready")) && !store.isUnanswered;
+    this.#isUncertain ||=
+      !isRefused && !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
+    this.#enter({ is: "working" });
+    this.#tell({ kind: "refused", error });
+  }
+
+  /** The worker stops. The repeated put-back gets what the first request was handed, or ends its wait. */
+  stopLingering(): void {
+    if (this.phase.is !== "lingering") return;
+    const { store } = this.phase;
+    this.#core.cancel(store.request);
+    store.request = undefined;
+    store.waitMs = Math.min(store.waitMs, this.#core.settings.lastWaitMs);
+  }
+
+  // ---- the lease
+
+  /** When the lease must be extended. */
+  #extendAtMs(): number {
+    const { is } = this.phase;
+    if (this.#renewal || !this.#isHolding || is === "lingering") return Infinity;
+    const { settings, firstLeaseMs } = this.#core;
+    // Most runs are put back before a third of their first lease is over.
+    const usualMs = Math.max(this.#endsAtMs - (settings.leaseMs * 2) / 3, this.arrivedMs + firstLeaseMs / 3);
+    const { isUnsent, sentMs } = this.#heartbeat;
+    const heartbeatMs = isUnsent && this.#isWorking ? sentMs + heartbeatEveryMs : Infinity;
+    return Math.max(this.#retryAtMs, is === "opening" || is === "starting" ? 0 : Math.min(usualMs, heartbeatMs));
+  }
+
+  #extend(): void {
+    const { nowMs, settings } = this.#core;
+    const steps = [...(this.phase.is === "starting" ? this.phase.steps : []), ...this.#steps.values()];
+    const begun = steps.slice(0, begunMax).flatMap((step) => step.begun ?? []);
+    // Details replace each other. Those of a worker that died must last until a step reports new ones.
+    const named = begun.some((step) => "hidden" in step) ? { hidden: begun } : { begun };
+    const details =
+      begun.length === 0 ? this.#details : ({ ...(this.#details ?? this.#lastDetails), ...named } as unknown as Json);
+    const timeoutMs = settings.leaseMs / 3;
+    this.#sentDetails = details ?? this.#sentDetails;
+    if (this.#details) this.#heartbeat = { isUnsent: false, sentMs: nowMs };
+    const request = this.#core.send(this, { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs });
+    this.#renewal = { is: "extending", request, sentMs: nowMs, phase: this.phase };
+  }
+
+  #extended(outcome: Outcome): void {
+    const { nowMs, settings, firstLeaseMs } = this.#core;
+    if (this.#renewal?.is !== "extending") return;
+    const { sentMs, phase } = this.#renewal;
+    this.#renewal = undefined;
+    if ("answer" in outcome) {
+      this.#endsAtMs = sentMs + settings.leaseMs;
+      // An extension that was sent before the steps were due does not name them.
+      const isNamed = phase === this.phase || !this.#needsRecord;
+      return nowMs < this.#endsAtMs && isNamed ? this.#proceed() : undefined;
+    }
+    const { error } = outcome;
+    this.#retryAtMs = nowMs + Math.max(1, Math.min(settings.leaseMs / 6, firstLeaseMs / 3));
+    // After a put-back the lock is gone, and the answer to that says all.
+    if (!this.#isWorking && this.phase.is !== "opening") return;
+    if (isSlctError(error, "not_found")) return this.abort(error);
+    if (isSlctError(error, "lock_error")) return this.#relock(error);
+    // The lease must not depend on what a step says of itself.
+    if (isLasting(error) && this.#details) this.#details = undefined;
+    else if (nowMs >= this.#endsAtMs) this.#relock(error);
+  }
+
+  /** The lease has run out, perhaps only because this program was blocked or cut off. */
+  #relock(error: unknown, tries = 0): void {
+    if (this.#renewal?.is === "relocking") return;
+    if (tries === relocksMax || !this.#holdings.isCurrent(this)) return this.abort(error);
+    this.#endRenewal();
+    const request = this.#core.send(this, { kind: "lock", id: this.id, timeoutMs: this.#core.settings.leaseMs / 3 });
+    this.#renewal = { is: "relocking", request, tries, error };
+  }
+
+  #relocked(request: RequestId, outcome: Outcome): void {
+    if ("answer" in outcome) this.#holdings.arrive(outcome.answer as StateOut, "lock");
+    const renewal = this.#renewal;
+    if (renewal?.is !== "relocking" || renewal.request !== request) return;
+    this.#renewal = undefined;
+    // The holder may be this worker, whose poll has not brought the answer yet.
+    if ("error" in outcome && isSlctError(outcome.error, "lock_error")) this.#relock(renewal.error, renewal.tries + 1);
+    else this.abort(renewal.error);
+  }
+
+  /**
+   * Another hand-out of the same run has arrived.
+   * @returns `stale`: it is not later than this one. `adopted`: this one goes on with its lock. `later`: this one is over
+   */
+  meet(state: StateOut): "stale" | "adopted" | "later" {
+    const { CreatedAt, Version, Attempt = 1, Data, Results, Lock = "" } = state;
+    if (CreatedAt === this.#createdAt ? Version <= this.#version : CreatedAt < this.#createdAt) return "stale";
+    // Only a lease that runs out costs an attempt. A run that was released or put back begins again.
+    const isExpired = this.#isHolding && CreatedAt === this.#createdAt && Attempt > this.attempt;
+    const isSeen = Results.every(({ Select }) => this.#delivered.has(Select));
+    if (isExpired && isSeen && JSON.stringify(Data) === JSON.stringify(this.#data)) {
+      this.#endRenewal();
+      [this.#lock, this.#version, this.#endsAtMs, this.#retryAtMs] = [Lock, Version, this.#endOfHandOut(state), 0];
+      return "adopted";
+    }
+    // A put-back may be the cause of the later hand-out. Its answer will tell.
+    const isPutBack = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
+    // After each wait a run meets its earlier hand-out, which has nothing to abort. An error with its stack is slow to make.
+    if (isPutBack || this.phase.is === "gone") return "later";
+    this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
+    return "later";
+  }
+
+  /** A request for a lock goes on, so that a lock that it gets is released. */
+  #endRenewal(): void {
+    if (this.#renewal?.is === "extending") this.#core.cancel(this.#renewal.request);
+    this.#renewal = undefined;
+  }
+
+  /** A clock that is ahead of the service makes every hand-out seem old, which costs a request at most. */
+  #endOfHandOut(state: StateOut): number {
+    const { nowMs, clockMs = 0 } = this.#core;
+    const ageMs = Math.max(0, clockMs - state.UpdatedAt);
+    return ageMs > lateMs ? nowMs : nowMs - ageMs + this.#leftMs(state);
+  }
+
+  /** The service says how long a lease lasts. Its clock may differ from this one. */
+  #leftMs({ LockUntil, UpdatedAt }: Pick<StateOut, "LockUntil" | "UpdatedAt">): number {
+    return LockUntil === undefined ? this.#core.settings.leaseMs : LockUntil - UpdatedAt;
+  }
+
+  // ---- leaving
+
+  /** Ends the work: the lock is lost, or the grace of a stop is over. */
+  abort(error: unknown): void {
+    const { phase } = this;
+    if (phase.is === "queued" || phase.is === "opening") return this.#leave(error, {});
+    if (!this.#isHolding) return;
+    if ("store" in phase) {
+      this.#isUncertain ||= phase.store.request !== undefined;
+      this.#core.cancel(phase.store.request);
+    }
+    this.#enter({ is: "aborting", error });
+    this.#tell({ kind: "abort", error });
+  }
+
+  #leave(error: unknown, { rescue, commit }: Remains): void {
+    const core = this.#core;
+    if (isSlctError(error, "lock_error", "not_found")) {
+      // At a stop, a put-back whose wait was ended may be with another worker already.
+      if (!core.isStopping) this.#report(error === terminated ? "terminated" : "lost", error);
+      return this.#enter({ is: "gone" });
+    }
+    const leaving = {
+      error,
+      commit,
+      nowMs: core.clockMs ?? 0,
+      attempt: this.attempt,
+      isRecorded: rescue === undefined,
+    };
+    if (!rescue || this.#isUncertain) return this.#note(leaving);
+    this.#enter({ is: "rescuing", leaving });
+    const store = { patch: rescue, keepsLock: true, once: this.#newKey() };
+    core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
+  }
+
+  /** Stores why the run is given back. A pause has its own reason, but a resume forgets that a worker has died. */
+  #note(leaving: Leaving): void {
+    const { error, isRecorded, attempt } = leaving;
+    const before = returnedIn(this.#lastDetails);
+    const returned = noteOf(before, leaving);
+    const isNeeded = isLasting(error) ? attempt > 1 || !isRecorded : error !== stopping;
+    if (!isNeeded || returned === before) return this.#pause(leaving);
+    const details = { ...((this.#sentDetails ?? this.#lastDetails) as object), returned } as unknown as Json;
+    const call = { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs: leavingMsMax } as const;
+    this.#enter({ is: "noting", leaving, request: this.#core.send(this, call) });
+  }
+
+  #noted(leaving: Leaving, isStored: boolean): void {
+    if (!isStored) return this.#pause(leaving);
+    const refusal = lastingRefusal(noteOf(returnedIn(this.#lastDetails), leaving), leaving);
+    const isLast = refusal !== undefined || isLasting(leaving.error);
+    this.#pause({ ...leaving, error: refusal ?? leaving.error, isRecorded: true }, isLast);
+  }
+
+  /** If every worker would meet the error again, the run waits until somebody has repaired it. */
+  #pause(leaving: Leaving, isLast = isLasting(leaving.error)): void {
+    if (!isLast) return this.#return(leaving, false);
+    this.#enter({ is: "pausing", leaving });
+    this.#core.send(this, pauseCall(this.id, leaving.error));
+  }
+
+  #return({ error, isRecorded }: Leaving, isPaused: boolean): void {
+    const core = this.#core;
+    this.#report(isPaused ? "paused" : "returned", error);
+    // From the second attempt on, the next worker counts them in any case. More would pause the run in an outage.
+    if (!isRecorded && this.attempt === 1) return this.#enter({ is: "gone" });
+    const reason = isSlctError(error, "unknown_process") ? "unknown" : "passing";
+    this.#release(isPaused || error === stopping ? 0 : core.experience.backoffMs(this.id, this.#index, reason));
+  }
+
+  #release(delayMs: number): void {
+    this.#enter({ is: "releasing" });
+    this.#core.send(this, { kind: "release", id: this.id, lock: this.#lock, delayMs, timeoutMs: leavingMsMax });
+  }
+
+  #enter(phase: Phase): void {
+    const { running, lingering } = this.#core;
+    const { handOut } = this;
+    this.phase = phase;
+    if (phase.is === "lingering" || phase.is === "gone") running.delete(handOut);
+    else if (phase.is !== "releasing") running.add(handOut);
+    if (phase.is === "lingering") lingering.add(handOut);
+    else lingering.delete(handOut);
+    if (this.#isHolding) return;
+    this.#endRenewal();
+    this.#watch.cancel();
+  }
+
+  #tell(effect: RunEffect): void {
+    this.#core.effects.push({ kind: "run", handOut: this.handOut, effect });
+  }
+
+  #report(how: Extract<Report, { kind: "left" }>["how"], error: unknown): void {
+    this.#core.report({ kind: "left", how, id: this.id, handOut: this.handOut, error });
+  }
+}
+
+/** The error with which runs are aborted when the grace of a stop is over. */
+export const stopping = new Error("the worker stops");
+const terminated = new SlctError("lock_error", "its steps are aborted");
+
+export function pauseCall(id: string, error: unknown): Call {
+  const text = writeError(error).message || "an error without a message";
+  const reason = wellFormed(pauseReason(pauseCodeOf(error), text).replace(/\s+/g, " ").slice(0, reasonLengthMax));
+  return { kind: "pause", id, reason, timeoutMs: leavingMsMax };
+}
+
+function pauseCodeOf(error: unknown): PauseCode {
+  if (!isSlctError(error)) return "bug";
+  if (error.code === "too_large" || error.code === "too_many" || error.status === 413) return "too_large";
+  return error.code === "journal_mismatch" ? "code_changed" : error.code === "forbidden" ? "refused" : "bug";
+}

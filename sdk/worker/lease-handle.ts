@@ -1,0 +1,120 @@
+/**
+ * The way from the code of one run to the session: it turns the session's effects into promises. It decides nothing.
+ */
+import type { ResultOut, StateOut } from "../../protocol/responses.js";
+import type { Client } from "../client.js";
+import type { Patch, Remains, RunEffect, RunEvent, Step } from "../session/types.js";
+import type { StepEnd } from "./attempt.js";
+import { subjectOf, type Subject } from "./logger.js";
+
+/** A step has ended, or results have come while steps ran. A function continues a step that has waited for those before it. */
+export type Arrival = StepEnd | readonly ResultOut[] | (() => void);
+
+export class Holder {
+  /** For lines about the process. The version is known when its data is read. */
+  subject: Subject;
+  /** For reads. `serve` without endpoints has none. */
+  readonly client: Client | undefined;
+  /** To be set before the code throws. */
+  remains: Remains = {};
+  readonly send: (event: RunEvent) => void;
+  readonly #controller = new AbortController();
+  #isAborted = false;
+  readonly #arrivals: Arrival[] = [];
+  readonly #looking: (() => void)[] = [];
+  /** The code waits for one thing at a time. */
+  #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(state: StateOut, client: Client | undefined, send: Holder["send"]) {
+    this.subject = subjectOf(state.ID);
+    this.client = client;
+    this.send = send;
+  }
+
+  /** Aborts when the lock is lost, or the worker stops. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Needs no signal, which is slow to make. */
+  throwIfAborted(): void {
+    if (this.#isAborted) this.signal.throwIfAborted();
+  }
+
+  /** Stores a change. Without the lock, the run is put back. @throws the refusal; the reason of `signal` */
+  async store(patch: Patch, keepsLock = false): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLock });
+  }
+
+  /** Stores the end of the run. @throws as {@link store} */
+  async end(patch: Patch): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLock: false, next: "never" });
+  }
+
+  /** Resolves when these steps may begin. @throws the reason of `signal` */
+  start(steps: readonly Step[]): Promise<unknown> {
+    return this.#ask({ kind: "due", steps });
+  }
+
+  /** Resolves when the run has got the results that a `look` of the session has found. */
+  look(isForced: boolean): Promise<void> {
+    // Without a client, results come only with the next call of the service.
+    if (this.client === undefined) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#looking.push(resolve);
+      this.send({ kind: "look", isForced });
+    });
+  }
+
+  /** Undefined if nothing has arrived, and the code has something else to do. @throws the reason of `signal` */
+  async next(hasOther: () => boolean): Promise<Arrival | undefined> {
+    for (;;) {
+      this.throwIfAborted();
+      const arrival = this.#arrivals.shift();
+      if (arrival !== undefined || hasOther()) return arrival;
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+
+  /** Takes the next arrival if it is there already, and `isWanted`. */
+  ready(isWanted: (arrival: Arrival) => boolean): Arrival | undefined {
+    const [arrival] = this.#arrivals;
+    return arrival !== undefined && isWanted(arrival) ? this.#arrivals.shift() : undefined;
+  }
+
+  /** Wakes {@link next}. Without an arrival, that asks `hasOther` again. */
+  wake(arrival?: Arrival): void {
+    if (arrival) this.#arrivals.push(arrival);
+    this.#wake?.();
+  }
+
+  take(effect: Exclude<RunEffect, { kind: "open" | "forget" }>): void {
+    switch (effect.kind) {
+      case "startSteps":
+        return this.#reply?.resolve();
+      case "stored":
+        return this.#reply?.resolve();
+      case "refused":
+        return this.#reply?.reject(effect.error);
+      case "results":
+        return this.wake(effect.results);
+      case "looked":
+        this.#arrivals.push(...this.#looking.splice(0));
+        return this.wake();
+      case "abort":
+        this.#isAborted = true;
+        this.#controller.abort(effect.error);
+        this.#reply?.reject(effect.error);
+        return this.wake();
+    }
+  }
+
+  #ask(event: RunEvent): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.throwIfAborted();
+      this.#reply = { resolve, reject };
+      this.send(event);
+    });
+  }
+}

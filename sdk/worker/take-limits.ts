@@ -1,0 +1,113 @@
+/**
+ * Before the code of a run begins: computes what its definition needs, and stores what runs/rules/take-limits.ts decides.
+ */
+import { admit, wakeOf, type Admitted, type Arrival } from "../../runs/rules/take-limits.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
+import { fieldsIn, needsOf, withStopped } from "../../protocol/definitions.js";
+import { has } from "../../protocol/frozen/features.js";
+import { factsOf, readData, workflowOf } from "../../runs/format/format.js";
+import { isHidden, isReference } from "../../protocol/large-values.js";
+import { withTimeoutOfDefinition } from "../../runs/rules/rewind/data.js";
+import { taskOf, type StoredData } from "../../runs/format/run.js";
+import { startNow } from "../../runs/format/start.js";
+import type { Demand } from "../workflow/limits.js";
+import { bugOf } from "../workflow/thrown.js";
+import { write, type Coding } from "../values/coding.js";
+import { isSlctError, SlctError } from "../values/errors.js";
+import { inputOf } from "../values/json.js";
+import { carriedBy } from "../values/options.js";
+import { optionsOf } from "../values/start.js";
+import { waitsForUpgrade } from "./declarations.js";
+import type { Holder } from "./lease-handle.js";
+import type { Found } from "./registry.js";
+import type { Runtime } from "./runtime.js";
+
+/** Whether the cluster has limits in its engine. Undefined if that is not known: `serve` may have had no answer from it. */
+export function hasTakes(state: StateOut, { client }: Holder): boolean | undefined {
+  if (state.Places ?? state.ResumeOn) return true;
+  return client?.clusterVersion === undefined ? undefined : has(client.clusterVersion, "takes");
+}
+
+/**
+ * @returns undefined if the run waits. Otherwise its code may run, with the input as the limits have seen it
+ * @throws SlctError `bug`, `unknown_process`
+ */
+export async function admission(
+  state: StateOut,
+  stored: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<Admitted | undefined> {
+  const mayDiffer =
+    runtime.declarations.limited.length > 0 ||
+    stored.defaults !== undefined ||
+    factsOf(stored).isUnpinned ||
+    isMovedUnstarted(stored, runtime);
+  const isDue = wakeOf(state, stored) !== undefined && ((await runtime.declarations.isOverruled()) || mayDiffer);
+  const defined = isDue ? await definedFor(stored, holder, runtime) : { data: stored, needs: [] };
+  const isSupported = hasTakes(state, holder);
+  const decision = admit({ state, ...defined, options: isSupported ? defined.options : undefined });
+  if (decision.kind === "admitted") return decision;
+  if (isSupported === false && defined.needs.length > 0)
+    throw new SlctError("unknown_process", waitsForUpgrade([workflowOf(stored)]));
+  const { patch, data } = decision;
+  try {
+    await holder.store(data ? { ...patch, Data: await write(runtime.codingFor(holder), data) } : patch);
+  } catch (error) {
+    // The run was interrupted before it got its timeout.
+    if (!isSlctError(error, "already_resolved")) throw error;
+    await holder.store({ Add: [startNow] });
+  }
+  return undefined;
+}
+
+async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime): Promise<Omit<Arrival, "state">> {
+  const accepted = await runtime.registry.acceptForLimits(stored);
+  // The code fails a run with a wrong input.
+  if (accepted === undefined) return { data: stored, needs: [] };
+  const found = runtime.registry.find(readData(accepted));
+  const { process } = found;
+  const definition = process.task ? process.activityNamed?.(taskOf(accepted)?.activity ?? "") : process;
+  const task = process.task ? taskOf(accepted) : undefined;
+  const name = task ? { Activity: task.activity } : { Version: process.version };
+  const overruling = await runtime.declarations.overruling(holder.client, { Type: process.name, ...name });
+  const Limits = process.limits?.declared?.map(({ defined }) => defined) ?? [];
+  const fields = process.isHosted ? [...fieldsIn({ Limits }), ...(overruling ? fieldsIn(overruling) : [])] : [];
+  const data = await withFields(found, fields, runtime.codingFor(holder));
+  const own = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
+  const input = task ? task.input : data.input;
+  const needs = overruling ? (needsOf(overruling, input, own) ?? withStopped(own, overruling, input)) : own;
+  // The timeout of the earlier version stays until the put-back replaces it.
+  const timed = isMovedUnstarted(stored, runtime) && { defaults: withTimeoutOfDefinition(accepted, true).defaults };
+  return { data: { ...accepted, ...timed }, needs, options: definition && optionsOf(definition) };
+}
+
+/**
+ * Whether the run has not begun, and `migrate` moves it to another version. This happens to each run of a schedule that still
+ * names an earlier version.
+ */
+function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
+  const { process: name, version, turn, task } = readData(stored);
+  const code = turn === 0 && !task && version !== "" ? registry.codeFor({ name, version }) : undefined;
+  return code !== undefined && code.version !== version;
+}
+
+/** A host does not read a large or encoded input, but limits read its fields. */
+async function withFields({ process, data }: Found, fields: readonly string[], coding: Coding): Promise<Found["data"]> {
+  const { input } = data;
+  if (fields.length === 0) return data;
+  if (process.fieldsOf && isHidden(input)) return { ...data, input: await process.fieldsOf(input, fields) };
+  if (!isReference(input)) return data;
+  return { ...data, input: (await coding.store?.fields(input, fields, coding)) ?? input };
+}
+
+/** @throws SlctError `bug` if the function for a key or a weight throws */
+export function demandsOf({ process, data }: Found, { warn }: Runtime): readonly Demand[] {
+  try {
+    const demands = process.limits?.(inputOf(data) as Json) ?? [];
+    for (const warning of demands.flatMap(carriedBy)) warn(warning);
+    return demands;
+  } catch (error) {
+    throw bugOf(error);
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * Handlers with a schema for their input. A schema may transform, so it must be applied exactly once.
+ *
+ * A value from outside has the form that the schema takes, and is replaced with its output. A value from code has that output's
+ * form already, as the types say, and is only checked.
+ */
+import type { Json } from "../../protocol/responses.js";
+import { checked, type Checked, type StandardSchema } from "../values/channel.js";
+import { Failure, isSlctError, type SlctError } from "../values/errors.js";
+import { inputOf, checkPlain, copyOf, isDate, store } from "../values/json.js";
+import type { Raw, StoredInput, Path } from "../../runs/format/run.js";
+import { wrapping } from "./wrapping.js";
+
+/** What the caller of a handler gives. */
+export type HandlerInput<H> = H extends (context: never, ...rest: [infer Input, ...never[]]) => unknown ? Input : null;
+/** What the caller of a handler gets. */
+export type HandlerOutput<H> = H extends (...args: never[]) => infer Output ? Awaited<Output> : never;
+
+/** A handler that may have a schema. */
+export interface Accepting {
+  readonly accepts?: StandardSchema;
+}
+
+/**
+ * Adds a schema for the input to the function of a workflow, or to a handler of a service or an object. The function
+ * gets the output of the schema, which must be JSON or dates. In an object, write the type of the context:
+ * `accepts(count, (o: ObjectContext<number>, n) => …)`.
+ * ```ts
+ * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
+ * ```
+ */
+export function accepts<Context, Input, Output>(
+  schema: StandardSchema<unknown, Input>,
+  run: (context: Context, input: Input) => Output,
+): ((context: Context, input: Input) => Output) & Accepting {
+  const own = wrapping([run], (context: Context, input: Input) => run(context, input));
+  return Object.assign(own, { accepts: schema });
+}
+
+/** The longest time that a worker waits for an asynchronous schema. */
+export const schemaMsMax = 20_000;
+/** Tests may replace the global ones later. */
+const [setTimer, clearTimer] = [setTimeout, clearTimeout];
+
+const theInput: Checked = { what: "the input" };
+
+/** The data of a process, or a message, before the schema has seen its input. */
+export type RawInput = Partial<StoredInput> & { readonly raw?: Raw | undefined };
+
+/**
+ * The input that is ready for the handler. Undefined if that is the stored one.
+ * @throws Failure `invalid_value`; Error after {@link schemaMsMax}; what the schema throws
+ */
+export async function acceptInput(schema: StandardSchema, stored: RawInput): Promise<StoredInput | undefined> {
+  const given = inputOf(stored);
+  const input = await inTime(stored.raw === "outside" ? applyToInput(schema, given) : checkInput(schema, given));
+  if (input === given) return undefined;
+  const output = storedOutput(input);
+  return isSameList(output, stored) ? undefined : output;
+}
+
+/** The messages of a chat stay in its history as long as they are the list that was read from there. */
+function isSameList(one: StoredInput, other: RawInput): boolean {
+  const textOf = ({ input, dates }: RawInput) => JSON.stringify([input, dates]);
+  return Array.isArray(one.input) && textOf(one) === textOf(other);
+}
+
+/** @throws Failure `invalid_value` */
+function storedOutput(output: unknown): StoredInput {
+  const what = "what the schema makes of the input";
+  try {
+    const { value: input, none, dates } = store(output, what);
+    checkPlain(input, what);
+    return { input, none, dates };
+  } catch (cause) {
+    throw new Failure((cause as Error).message, { code: "invalid_value", cause });
+  }
+}
+
+function inTime<T>(verdict: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const late = () => reject(new Error(`the schema of the input gave no answer within ${schemaMsMax} ms`));
+    const timer = setTimer(late, schemaMsMax);
+    void verdict.then(resolve, reject).finally(() => clearTimer(timer));
+  });
+}
+
+/** What the handler gets for an input from outside. @throws Failure `invalid_value` */
+export async function applyToInput(schema: StandardSchema, given: unknown): Promise<unknown> {
+  try {
+    return await checked(schema, given, theInput);
+  } catch (error) {
+    throw failureOf(error);
+  }
+}
+
+/** What the handler gets for an input from code. @throws Failure `invalid_value` */
+export async function checkInput(schema: StandardSchema, given: unknown): Promise<unknown> {
+  try {
+    const made = await madeOf(schema, given, theInput);
+    return hasOtherForm(made, given) && (await outputOf(schema, made)) === refused ? made : given;
+  } catch (error) {
+    throw failureOf(error);
+  }
+}
+
+/**
+ * What the caller of an activity gets for the result of its function. That is the output of the schema only if a second
+ * application would not change it, as with a schema that trims or drops unknown members.
+ * @throws SlctError `invalid_value`
+ */
+export async function checkResult(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {
+  const made = await madeOf(schema, given, about);
+  if (isSame(made, given) && !hasOtherForm(made, given)) return made;
+  const twice = await outputOf(schema, made);
+  return (twice === refused ? hasOtherForm(made, given) : isSame(twice, made)) ? made : given;
+}
+
+function failureOf(error: unknown): unknown {
+  if (!isSlctError(error, "invalid_value")) return error;
+  return new Failure(error.message, { code: error.code, details: error.details as { readonly Issues: Json } });
+}
+
+/** What the schema makes of a value from code, or that value if it is an output. @throws SlctError `invalid_value` */
+async function madeOf(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {
+  try {
+    return await checked(schema, given, about);
+  } catch (error) {
+    if (isSlctError(error, "invalid_value") && (await isOutput(schema, given, pathsOf(error)))) return given;
+    throw error;
+  }
+}
+
+/** How many members of an object are tried in place of one that the schema misses. */
+const guessesMax = 32;
+
+/**
+ * Whether the schema makes values like `given`, although it refuses that at `paths`. Standard Schema cannot check an output, so
+ * this looks for an input: with text for each refused member, and with a neighbour for each missing one, which may be renamed.
+ */
+async function isOutput(schema: StandardSchema, given: unknown, paths: readonly Path[]): Promise<boolean> {
+  const present = paths.filter((path) => memberAt(given, path) !== undefined);
+  let missing = paths.filter((path) => !present.includes(path));
+  let guess = present.reduce((value, path) => withMember(value, path, textOf(memberAt(given, path))), copyOf(given));
+  for (let round = 0; round < guessesMax; round++) {
+    for (const path of missing) {
+      const neighbours: unknown[] = Object.values(memberAt(given, path.slice(0, -1)) ?? {});
+      if (round >= neighbours.length) return false;
+      const one = neighbours[round];
+      guess = withMember(guess, path, isDate(one) ? one.toJSON() : one);
+    }
+    try {
+      const made = await checked(schema, guess, theInput);
+      const isKept = (path: Path) => isSame(memberAt(made, path), memberAt(given, path));
+      return isSame(made, given) || (!hasOtherForm(made, given) && present.every(isKept));
+    } catch (error) {
+      const wrong = isSlctError(error, "invalid_value") ? pathsOf(error) : [];
+      missing = missing.filter((path) => wrong.some((other) => isSame(other, path)));
+      if (missing.length === 0) return false;
+    }
+  }
+  return false;
+}
+
+function pathsOf({ details }: SlctError): readonly Path[] {
+  return (details["Issues"] as readonly { readonly Path: Path }[]).map(({ Path }) => Path);
+}
+
+const refused = Symbol("refused");
+
+/** Tries the schema on a value that it may not be written for, so it may also throw. */
+async function outputOf(schema: StandardSchema, value: unknown): Promise<unknown> {
+  try {
+    return await checked(schema, value, theInput);
+  } catch {
+    return refused;
+  }
+}
+
+function isSame(one: unknown, other: unknown): boolean {
+  return JSON.stringify(one) === JSON.stringify(other);
+}
+
+/**
+ * Whether `made` has a member that `given` lacks, or one of another type. If the schema also refuses `made`, then code has given
+ * the schema's input, which is of no use to the handler.
+ */
+function hasOtherForm(made: unknown, given: unknown): boolean {
+  if (made === undefined || made === null) return false;
+  if (Object.prototype.toString.call(made) !== Object.prototype.toString.call(given)) return true;
+  const members = given as Readonly<Record<string, unknown>>;
+  return typeof made === "object" && Object.entries(made).some(([key, one]) => hasOtherForm(one, members[key]));
+}
+
+function textOf(value: unknown): string {
+  return isDate(value) ? value.toJSON() : String(value);
+}
+
+function memberAt(value: unknown, path: Path): unknown {
+  return path.reduce((outer, key) => (outer as Readonly<Record<string, unknown>> | undefined)?.[key], value);
+}
+
+function withMember(value: unknown, [key, ...rest]: Path, member: unknown): unknown {
+  if (key === undefined) return member;
+  if (typeof value !== "object" || value === null) return value;
+  return Object.assign(value, { [key]: withMember(memberAt(value, [key]), rest, member) });
+}

@@ -1,0 +1,43 @@
+/**
+ * Calls the functions of `p.defer`, the last one first. interpreter/compensation.ts decides what is stored of their failures.
+ */
+import { beginSlot, brokenBy, failSlot, putOff } from "../interpreter/for-code.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import { undoingText } from "../../runs/format/owed.js";
+import { readable, writeThrown } from "../values/frames.js";
+import type { Instance } from "./instance.js";
+import { bugOf, causesOf } from "./thrown.js";
+
+/** Failed compensations that the message of the run names. */
+const namedMax = 20;
+
+/** Ends the run with `first`, its error. A replay depends on the number of `await`s here. */
+export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
+  const { run, compensations: queue } = instance;
+  const messages: string[] = [];
+  let slot = 0;
+  for (const one of queue.reverse()) {
+    if (brokenBy(run)) return;
+    const { undo, scope, waiting = [] } = one;
+    const mark = beginSlot(run, ++slot, scope, waiting);
+    if (mark) {
+      const begun = one.begun ?? (async () => undo())();
+      // Its next slot gets the error.
+      begun.then(null, () => undefined);
+      await instance.wait(mark);
+      queue.push({ undo, scope, begun, waiting: putOff(run, scope) });
+      continue;
+    }
+    try {
+      await (one.begun ?? undo());
+    } catch (caught) {
+      const thrown = readable(caught);
+      // The runner refuses that value, and the compensation waits for the next one.
+      if (instance.selectOfInvalid(thrown) !== undefined) return void instance.turns.break(bugOf(thrown));
+      const error = writeThrown(thrown);
+      failSlot(run, scope, error, causesOf(thrown));
+      if (messages.length < namedMax) messages.push(undoingText + error.message);
+    }
+  }
+  instance.turns.end({ error: { ...first, message: first.message + messages.join("") } });
+}

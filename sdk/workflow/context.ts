@@ -1,0 +1,445 @@
+/**
+ * The types of `p`, through which the code of a process waits and acts. A replay repeats all of it.
+ *
+ * Receives, sends, timers and promises are cases. They do nothing until they are awaited, or given to `p.select`
+ * together with others.
+ */
+import type { Json } from "../../protocol/responses.js";
+import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "../values/cases.js";
+import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
+import type { Duration } from "../values/duration.js";
+import type { Failure } from "../values/errors.js";
+import type { Need, Place, Taken } from "../values/take.js";
+import type { Topic } from "../values/topics.js";
+import type { ProcessHeaders, StepNotes } from "../../runs/format/run.js";
+import type { ProcessRef } from "../values/reference.js";
+import type { Shape, Untyped, WorkflowRef } from "../values/shape.js";
+import type { RunOptions } from "../values/start.js";
+import type * as web from "../values/web.js";
+import type { Log } from "./log.js";
+
+/** What can be awaited like a promise. It does nothing before. */
+export interface Awaitable<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {}
+
+/**
+ * A receive. `await` gives the value, or throws the {@link SlctError} `closed` when the channel is closed and empty.
+ */
+export interface Receiving<T, End = Json | undefined> extends Case<Received<T, End>>, Awaitable<T> {}
+/** A send. It does nothing until it is awaited or selected, and is done when somebody has received the value. */
+export interface Sending extends Case<Sent>, Awaitable<void> {}
+/** A timer. It does nothing until it is awaited or selected. It uses the clock of the log and never fires early. */
+export interface Timer extends Case<Fired>, Awaitable<void> {}
+/** A take. It does nothing until it is awaited or selected. `await` gives its place. */
+export interface Taking extends Case<Taken>, Awaitable<Place> {}
+
+/** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
+export interface Incoming<T>
+  extends Case<{ readonly ok: true; readonly value: T; readonly headers: ProcessHeaders }>, Awaitable<T> {}
+
+/** A request that the run has taken. Only the first answer counts. It is stored together with what the code does next. */
+export interface Asked<T, Answer> {
+  readonly ok: true;
+  readonly value: T;
+  /** Those of the caller. */
+  readonly headers: ProcessHeaders;
+  readonly reply: (answer: Answer) => void;
+  /** The caller gets a {@link Failure} with this message. Its default code is `refused`. */
+  readonly refuse: (message: string, code?: string) => void;
+}
+
+/** The next request with one name. The run takes it only while this is awaited or selected. */
+export interface Requested<T, Answer> extends Case<Asked<T, Answer>>, Awaitable<Asked<T, Answer>> {}
+
+/** Another run, as a workflow sees it. Made by `p.run`. */
+export interface OtherRun<Output, D extends Shape> {
+  readonly id: string;
+  /** Stores a signal for it. @throws SlctError `ended` */
+  tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
+  /**
+   * Sends a request, and waits for the answer.
+   * @param options `wait` is the time for the run to take the request, default 10 s. The answer may take longer
+   * @throws Failure if its code refuses, or `gone`; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
+   */
+  ask<K extends keyof D["requests"] & string>(
+    name: K,
+    value: SchemaInput<D["requests"][K]["input"]>,
+    options?: { readonly wait?: Duration },
+  ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
+  result(): Awaiting<Output>;
+  /** @throws SlctError `closed` if it was cancelled before */
+  cancel(reason?: Json): void;
+}
+
+/** How a promise was settled. */
+export type Settled<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: Failure };
+
+/**
+ * A step or a thread that runs. If another case of a select fires, it is aborted: the `signal` of a step aborts, a thread
+ * stops at its next wait, and nobody gets the result.
+ */
+export interface Running<T> extends Case<Settled<T>>, PromiseLike<T> {
+  /** Aborts it. For `p.select`. */
+  readonly "~abort": () => void;
+}
+
+/** A durable promise. `await` gives its value, or throws its {@link Failure}. */
+export interface Awaiting<T> extends Case<Settled<T>>, Awaitable<T> {
+  /** Name of the promise's channel. Closing the channel settles the promise. */
+  readonly id: string;
+}
+
+/** A process that this one has started. It continues when this one ends. */
+export interface Child<T> {
+  /** ID of its state. */
+  readonly id: string;
+  readonly result: Awaiting<T>;
+  /** To repeat the process: `p.spawn(process, input, { keys })`. */
+  readonly keys: string;
+}
+
+/** Options of a process that another one starts. */
+export interface SpawnOptions extends RunOptions {
+  /** The key of the child. If a run with this key exists, it is not started again. Default: a new key for each call. */
+  readonly id?: string;
+  /** The `keys` of an earlier child. The steps of this child then get the same idempotency keys. */
+  readonly keys?: string;
+}
+
+/** When a failed attempt is repeated. The pauses grow from `first` by `factor` up to `max`. */
+export interface RetryPolicy {
+  /** The most attempts, including the first one. It may be `Infinity`. Default 10. */
+  readonly attempts?: number;
+  /** The backoff after the first attempt. Jitter shortens each backoff by up to 20 %. Default 1 s. */
+  readonly first?: Duration;
+  /** The longest backoff. Default 1 min. */
+  readonly max?: Duration;
+  /** Each backoff is this many times as long as the one before. Default 2. */
+  readonly factor?: number;
+  /**
+   * The errors that are not retried: a list of values of their `code`, or a function that tests an error. A
+   * {@link Failure} is never retried.
+   */
+  readonly never?: readonly string[] | ((error: unknown) => boolean);
+  /**
+   * What follows the last attempt: the step `fail`s (default), or its run gets a `pause`. A resume gives the step all its
+   * attempts again.
+   */
+  readonly exhausted?: "fail" | "pause";
+}
+
+/** Retries and limits of a step. */
+export interface StepOptions {
+  /** The number of attempts and the backoff between them. */
+  readonly retry?: RetryPolicy;
+  /** The time for one attempt. Then the attempt fails, and its `signal` aborts. Default: no limit. */
+  readonly timeout?: Duration;
+  /** The longest time between two calls of `step.heartbeat`. Then the attempt fails. Default: no limit. */
+  readonly heartbeat?: Duration;
+}
+
+/** The options of `p.step`. */
+export interface NotedStepOptions<T> extends StepOptions {
+  /**
+   * Says how the timeline shows the result. It must not be async. If it throws, the worker warns and stores no notes.
+   */
+  readonly notes?: (result: T) => StepNotes;
+}
+
+/** Limits of a part of a process. */
+export interface ScopeOptions {
+  /**
+   * The time for the scope. Then its open waits throw the Failure `timeout` and its steps are aborted. It can still
+   * clean up. Default: no limit.
+   */
+  readonly timeout?: Duration;
+  /**
+   * With `ignore`, the scope continues to its end if the run is cancelled or fails. The code after it then gets the
+   * error.
+   */
+  readonly cancel?: "ignore";
+}
+
+/** The options of `p.map`. */
+export interface MapOptions {
+  /** How many items run at once: 1 to 1,000, default 10. */
+  readonly concurrency?: number;
+}
+
+/** The argument of the function of a step. */
+export interface StepContext {
+  /**
+   * The same for every attempt of this step, and different for all other steps. Pass it on, so that the other side can
+   * recognize a repeated request.
+   */
+  readonly idempotencyKey: string;
+  /** The number of this attempt, from 1. */
+  readonly attempt: number;
+  /** Aborts when the run is cancelled, the attempt times out, or the worker loses the lease of the run. */
+  readonly signal: web.AbortSignal;
+  /**
+   * Reports that the attempt still makes progress. The next attempt gets `details` as {@link lastDetails}, on any
+   * worker. Call it as often as you like: the worker sends one a second.
+   */
+  heartbeat(details?: Json): void;
+  /** The `details` of the last heartbeat of the previous attempt. */
+  readonly lastDetails: Json | undefined;
+  /** Sets the backoff before the next attempt, in place of that of `retry`. Call it before the step throws. */
+  retryAfter(pause: Duration): void;
+  /** Like {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
+  retryAt(time: number | string | Date): void;
+  /**
+   * Like {@link retryAfter}. It also lets no other run pass the limits of this run, and those of the takes around this
+   * step, for that time, which is at most a day.
+   * @param limit the name of the only limit to hold
+   */
+  holdQueue(pause: Duration, limit?: string): void;
+  /**
+   * Appends a value to a stream of the run, for `client.subscribe`. It resolves when the value is stored, or when the
+   * worker has lost the run. Values that you do not await are collected for 50 ms.
+   * @throws SlctError `too_large` if too many values wait to be stored
+   */
+  readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T, options?: PublishOptions) => Promise<void>;
+  /** The headers of the run. */
+  readonly headers: Readonly<ProcessHeaders>;
+  /** Writes to the `logger` of the worker, in every attempt. */
+  readonly log: Log;
+}
+
+/** Identity of a process. */
+export interface ProcessInfo {
+  /** The ID of the run: `name/key`. */
+  readonly id: string;
+  /** The name of the workflow. */
+  readonly name: string;
+  /** The key of the run, such as `17` in `order/17`. */
+  readonly key: string;
+  /** The version of the workflow. */
+  readonly version: string;
+  /** The time of its start, in unix ms. */
+  readonly startedAt: number;
+  /**
+   * The number of task deliveries since the last commit, including this one. A replay may give another number, so do
+   * not branch on it.
+   */
+  readonly attempt: number;
+}
+
+/**
+ * A {@link Duration}, but not a literal that cannot be one, such as "1 month". `Text` is inferred only from literals, so every
+ * other string passes.
+ */
+type CheckedDuration<Text extends string> = [WrongText<Text>] extends [never]
+  ? Duration
+  : `${Text}` & { readonly "needs a number and one of the units": "ms s m h d w" };
+
+type WrongText<Text extends string> = Text extends unknown
+  ? Record<never, never> extends Record<Text, 0>
+    ? never
+    : Lowercase<Text> extends `${string}${"mo" | "year"}${string}`
+      ? Text
+      : Text extends `${string}${0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9}${string}` | ""
+        ? never
+        : Text
+  : never;
+
+/** With this, the compiler says that an argument is missing if a workflow needs an input. */
+type MissingInput<Input> = [Input] extends [never]
+  ? []
+  : null extends Input
+    ? []
+    : undefined extends Input
+      ? []
+      : [input: never];
+
+/** Ends a loop. Made by {@link LoopContext.done}. */
+export interface LoopDone<R> {
+  readonly done: true;
+  readonly value: R;
+}
+
+/** The `p` for the body of a loop. */
+export interface LoopContext extends ProcessContext {
+  /** Return its result from the body to end the loop with `value`. */
+  done(): LoopDone<void>;
+  done<R>(value: R): LoopDone<R>;
+}
+
+/**
+ * `p`: all that the code of a process may wait for and do. The service stores the results, so that a replay repeats
+ * them.
+ * @throws SlctError from what is awaited. `journal_mismatch` pauses the run. `not_durable` usually fails it, but pauses
+ *   it for a promise that is not from `p`, and for a wrong value in `p.vars`
+ */
+export interface ProcessContext {
+  /**
+   * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
+   */
+  select<C extends Cases>(
+    cases: C,
+    options?: {
+      /** Which case fires if several are ready: a `random` one that came before any overdue timer (default), or the first in `order`. */
+      readonly choice?: "random" | "order";
+    },
+  ): Promise<Selected<C>>;
+  /** Receives a value. @throws SlctError when awaited: `closed` if the channel is closed and empty, `invalid_value` */
+  recv<T = Json, End = Json | undefined>(chan: ChannelLike<never, T, End>, options?: CaseOptions): Receiving<T, End>;
+  /** Sends a value. @throws SlctError when awaited: `closed`, `invalid_value` */
+  send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: CaseOptions): Sending;
+  /** Receives the next signal with this name, even if it came long before. */
+  inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
+  /** Sends a signal to another run. It waits only if that inbox is full. @throws SlctError `ended` */
+  tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
+  /**
+   * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or until the
+   * run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster version 3.
+   * ```ts
+   * const place = await p.take("db", { limit: "tokens", weight: 800 });
+   * ```
+   */
+  take(...needs: readonly (string | Need)[]): Taking;
+  /** Frees a place. A rate still counts it for one period. A second call has no effect. */
+  free(place: Place): void;
+  /** A timer that starts when it is awaited or selected. It starts again with every select. */
+  after<Text extends string>(duration: CheckedDuration<Text>): Timer;
+  /** A timer that starts at this call. Use it for one deadline across several selects. */
+  deadline<Text extends string>(duration: CheckedDuration<Text>): Timer;
+  /**
+   * A timer for `p.select` that starts at this call. It loses to any case that fires before the next commit of the run.
+   * So a run that returns on it leaves no unread signals in the inboxes of that select.
+   */
+  idle<Text extends string>(duration: CheckedDuration<Text>): Running<void>;
+  /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that time has passed. */
+  at(time: number | string | Date): Timer;
+  /** Waits for this time. @throws Failure `cancelled` if the run is cancelled meanwhile */
+  sleep<Text extends string>(duration: CheckedDuration<Text>): Promise<void>;
+  /** Receives values until the channel is closed and empty. */
+  range<T = Json>(chan: ChannelLike<never, T>): AsyncIterable<T>;
+
+  /**
+   * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets. The
+   * branch ends with its run, scope or loop iteration.
+   */
+  go<T>(run: (p: ProcessContext) => PromiseLike<T>): Running<T>;
+
+  /**
+   * Executes `body` with its own `p`, timeout and rule for cancellation. Its branches and calls end with it. The
+   * children that it has spawned are cancelled, unless `body` returns.
+   * @throws Failure `timeout` when its time is over
+   */
+  scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
+
+  /**
+   * Executes `each` for all items, some at a time, and gives the results in the order of the items. `each` must use the
+   * `p` that it gets.
+   * ```ts
+   * const sums = await p.map(rows, (row, p) => p.step("book", () => book(row)), { concurrency: 100 });
+   * ```
+   * @throws the first Failure of an item, after the other running items have stopped; RangeError for a wrong
+   *   concurrency
+   */
+  map<T, R>(
+    items: Iterable<T>,
+    each: (item: T, p: ProcessContext, index: number) => PromiseLike<R>,
+    options?: MapOptions,
+  ): Running<R[]>;
+
+  /**
+   * Executes a function with side effects, and stores its result. The function executes at least once, and only after
+   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}.
+   */
+  step<T>(
+    name: string,
+    run: (step: StepContext) => Promise<T> | T,
+    options?: NotedStepOptions<T>,
+  ): Promise<T> & Running<T>;
+
+  /** Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run. */
+  spawn<Output, Input = never>(process: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
+  spawn<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
+  /** Starts a child workflow or an activity, and waits for its result. */
+  call<Output, Input = never>(process: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Awaiting<Output>;
+  call<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
+  /** The handle of the run with this ID, such as `order/17`. It has no types. */
+  run(id: string): OtherRun<Json, Untyped>;
+  /** The handle of the run of `workflow` with this key. */
+  run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): OtherRun<Output, D>;
+  /** Waits for the result of the run with this ID. For a child whose ID a later run has got, it throws `gone` once. */
+  result<T = Json>(id: string): Awaiting<T>;
+  /** Cancels another run, even one that starts later. @throws SlctError `closed` if it was cancelled before */
+  cancel(id: string, reason?: Json): void;
+
+  /** Makes a private channel with a unique name. Other runs can use it if you give them that name. */
+  chan<T = Json, End = Json | undefined>(buffer?: number): Channel<T, T, End>;
+  chan<T>(buffer: number, schema: StandardSchema<unknown, T>): Channel<T>;
+  /** Gives a channel a buffer for `buffer` values. @throws SlctError `exists` if it has another one; `closed` */
+  make(chan: ChannelLike<never, unknown>, buffer: number): void;
+  /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
+  close<End>(chan: ChannelLike<never, unknown, End>, value?: EndOf<End>): void;
+
+  /** Makes a promise. Anyone who knows its ID can settle it: with {@link resolve}, `client.resolve`, or curl. */
+  promise<T = Json>(): Awaiting<T>;
+  /** Resolves a promise, given its ID. @throws SlctError `closed` if it is settled already */
+  resolve(promise: string, value: unknown): void;
+  /** Rejects a promise, given its ID. @throws SlctError `closed` if it is settled already */
+  reject(promise: string, error: Error): void;
+
+  /**
+   * Executes `body` until it returns `p.done(value)`. Each iteration gets the value that the previous one has returned,
+   * the loop state. The journal of finished iterations is dropped. `body` must use the `p` that it gets.
+   */
+  loop<Carry, R = void>(
+    carry: Carry,
+    body: (carry: Carry, p: LoopContext) => PromiseLike<Carry | LoopDone<R>>,
+  ): Promise<R>;
+
+  /** The time of the run's last event, such as the end of a step, in unix ms. It stands still while code executes. */
+  now(): number;
+  /** A random number in [0, 1), which is the same in each replay. */
+  random(): number;
+  /** A random UUID of version 4, which is the same in each replay. */
+  uuid(): string;
+
+  /**
+   * Marks a change that came with `version`. It is false only for a run of an earlier version that had already passed
+   * this point when `migrate` moved it. `slct run check` tells when you can delete the call.
+   * ```ts
+   * if (p.since(2)) await p.step("screen", screen);
+   * ```
+   * @param version that of the workflow, or a lower one. A higher one pauses the run
+   */
+  since(version: number | string): boolean;
+
+  /** The variables: a small JSON object that clients and the console can read. It is stored with each commit. */
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
+  readonly vars: Record<string, any>;
+  /** Aborts when the run is cancelled. */
+  readonly signal: web.AbortSignal;
+  /**
+   * Registers a compensation, which executes if the run fails or is cancelled. Compensations execute in reverse order,
+   * after all branches have stopped. It is refused in a loop.
+   */
+  defer(undo: () => PromiseLike<unknown>): void;
+  /** The identity of the run. */
+  readonly info: ProcessInfo;
+  /**
+   * The headers of the run's start, or in an object those of the message. The run passes them on to all that it starts
+   * and signals.
+   */
+  readonly headers: Readonly<ProcessHeaders>;
+  /**
+   * Writes to the `logger` of the worker, and stays silent during a replay. Only lines since the last commit can appear
+   * twice, after a crash or a pause.
+   */
+  readonly log: Log;
+}
+
+/** Options of `step.publish`. */
+export interface PublishOptions {
+  /** The call resolves as soon as there is room for more values. Await it: then a fast source waits for a slow service. */
+  readonly buffered?: boolean;
+  /**
+   * The value is stored in the same write as the result of the step, and not at all if the attempt fails or is lost. So it is in
+   * the stream exactly once. The call resolves at once.
+   */
+  readonly withResult?: boolean;
+}

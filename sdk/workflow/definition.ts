@@ -1,0 +1,135 @@
+/**
+ * Definition of a process: a name, a version, and an async function.
+ */
+import type { Json } from "../../protocol/responses.js";
+import { checkProcessName, type ProcessRef } from "../values/reference.js";
+import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
+import type { Requests, Signals } from "../values/shape.js";
+import type { Accepting } from "./accepts.js";
+import type { ProcessContext } from "./context.js";
+import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
+import { processKinds } from "./options.js";
+
+/** The version of a process, how to take over earlier ones, and its limits. */
+export interface DefinitionOptions<Input>
+  extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
+  /**
+   * Raise it when you change the steps, waits or calls of the code. An open run keeps its version, unless a newer one
+   * has `migrate`.
+   */
+  readonly version: number | string;
+  /**
+   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
+   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
+   */
+  readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
+  /**
+   * What a run keeps after its end. With `timeline` (default), it keeps its input, steps and times. With `result`, only
+   * a failed run keeps its input and steps.
+   */
+  readonly keep?: "timeline" | "result";
+  /**
+   * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is started
+   * again with its ID, as after a restore, repeats its steps with the same keys. Default `random`.
+   */
+  readonly idempotencyKeys?: "random" | "id";
+  /** The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false. */
+  readonly requireCodec?: boolean;
+}
+
+/** The options of {@link process} with a `migrate` that a program can call. */
+export interface ProcessOptions<Input> extends DefinitionOptions<Input> {
+  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
+}
+
+/** The values that a migration gets, and may replace. */
+export interface MigrationValues<Input> {
+  readonly version: string;
+  readonly input: Input;
+  /** The carry of the outermost loop, if the process is in one. */
+  readonly carry?: Json;
+}
+
+/** A process that a worker can run and a client can start. Made by {@link process}. */
+export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Output> {
+  readonly run: (p: ProcessContext, input: Input) => PromiseLike<Output>;
+  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
+  /** What this program lacks to run a process with this input. Another worker may have it. */
+  readonly lacks?: (input: Json) => string | undefined;
+  /** It was made by `workflow()`. Where that differs from `process()`, the latter keeps the behaviour of 0.3.0. */
+  readonly isWorkflow?: true;
+  /** Its code runs in another program: see src/host/worker/. */
+  readonly isHosted?: true;
+  /** Its program draws the same random numbers in every epoch. */
+  readonly ignoresEpochs?: true;
+  /** Its code gets the reference of a larger value, and not the value. Only a host sets it. */
+  readonly readBytesMax?: number;
+  /** Reads these fields of an encoded input, for its limits. Only a host sets it. */
+  readonly fieldsOf?: (input: Json, fields: readonly string[]) => Promise<Json>;
+  readonly requireCodec?: boolean;
+  /** Fails if the service refuses what it stores. Others are paused until somebody mends them. */
+  readonly mustEnd?: true;
+  /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */
+  readonly eager?: true;
+  /** No version of it has steps, so a run can always move to this one. */
+  readonly hasNoSteps?: true;
+  /** It has `migrate: true`: wherever `p.since` is false, its code does what the earlier versions did. */
+  readonly keepsOlderWays?: true;
+  /** What a run with this input keeps after its end. */
+  readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
+  /** It has `idempotencyKeys: "id"`. */
+  readonly hasKeysOfId?: true;
+  readonly signals?: Signals | undefined;
+  readonly requests?: Requests | undefined;
+  /** The variables that are also labels. */
+  readonly labels?: readonly string[] | undefined;
+  readonly limits?: LimitsOf | undefined;
+  /** Of a queue: the definition of one of its activities. */
+  readonly activityNamed?: (name: string) => ProcessRef<never, unknown> | undefined;
+}
+
+/** A process with its types left out. */
+export type AnyProcess = ProcessDefinition<never, unknown>;
+
+/**
+ * Defines a durable process: after a crash it continues on another worker. `run` may wait and act only through `p`.
+ * Input and result are JSON; the input may have dates too.
+ * ```ts
+ * const greet = process("greet", { version: 1 }, async (p, name: string) => {
+ *   await p.sleep("1m");
+ *   return `Hello ${name}`;
+ * });
+ * ```
+ * @throws SlctError `bad_id` unless the name is made of letters, digits, `_`, `-` and `.`
+ */
+export function process<Input = null, Output = void>(
+  name: string,
+  options: DefinitionOptions<Input>,
+  run: ((p: ProcessContext, input: Input) => PromiseLike<Output>) & Accepting,
+): ProcessDefinition<Input, Output> {
+  return define(name, options, run, processKinds);
+}
+
+/** @param kinds the options that cause no warning */
+export function define<Input, Output>(
+  name: string,
+  options: DefinitionOptions<Input>,
+  run: ProcessDefinition<Input, Output>["run"] & Accepting,
+  kinds: KindsOf<DefinitionOptions<Input>>,
+): ProcessDefinition<Input, Output> {
+  checkProcessName(name);
+  const version = String(options.version);
+  const { accepts } = run;
+  const { migrate, timeout, priority, keep, requireCodec } = options;
+  const start = {
+    ...(timeout !== undefined && { timeout }),
+    ...(priority !== undefined && { priority }),
+    ...(keep && { keepOf: () => keep }),
+    ...(options.idempotencyKeys === "id" && { hasKeysOfId: true as const }),
+    ...(requireCodec && { requireCodec }),
+  };
+  const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
+  const limits = limitsOf(name, options);
+  const definition = { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };
+  return carrying(warningsAbout(`workflow ${name}`, options, kinds), definition);
+}

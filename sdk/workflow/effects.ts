@@ -1,0 +1,252 @@
+/**
+ * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
+ * take effect when the process is put back.
+ */
+import {
+  bind,
+  deadlineStart,
+  isInPart,
+  newScope,
+  noteNamed,
+  spawnsOf,
+  use,
+  useEpoch,
+  type Effect,
+  type Scope,
+} from "../interpreter/for-code.js";
+import { durationText } from "../../protocol/duration.js";
+import type { ResultOut } from "../../protocol/responses.js";
+import * as cases from "../values/cases.js";
+import type { Case } from "../values/cases.js";
+import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } from "../values/channel.js";
+import { durationMs } from "../values/duration.js";
+import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
+import { writeThrown } from "../values/frames.js";
+import { keyName } from "../../runs/format/attempts.js";
+import { labelOf } from "../../runs/format/operation.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
+import { isKeptReference, restore, storedInput } from "../values/json.js";
+import type { Stored } from "../../runs/format/run.js";
+import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
+import { privateChannel, promiseChannel } from "../../protocol/names.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { processId, type ProcessRef } from "../values/reference.js";
+import { carriedBy, warningsAbout } from "../values/options.js";
+import { newData, newSpawn, type MessageRef } from "../values/start.js";
+import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
+import type { AnyProcess } from "./definition.js";
+import type { Instance } from "./instance.js";
+import { deadlockWarning } from "./limits.js";
+import { keySourceOf, type KeySource } from "./message-keys.js";
+import { spawnKinds } from "./options.js";
+import { childKey, childKeySeed, inRound, Random } from "../../runs/format/random.js";
+import { awaitable } from "./waiting.js";
+
+type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
+type Failed = Extract<Settled<never>, { ok: false }>;
+type Channels = Pick<ProcessContext, "chan" | "make" | "close" | "promise" | "resolve" | "reject">;
+
+function begin<Input, Output>(
+  scope: Scope,
+  instance: Instance,
+  process: ProcessRef<Input, Output> & MessageRef,
+  input: Input | undefined,
+  options: SpawnOptions = {},
+  callers: readonly string[] = [],
+): Child<Output> & { readonly op: string } {
+  const { run, values, settings } = instance;
+  const { id: key, keys } = options;
+  const { seed, retried, childKeys } = run.data;
+  for (const warning of warningsAbout(`the start of ${process.name}`, options, spawnKinds)) settings.warn(warning);
+  for (const warning of carriedBy(process)) settings.warn(warning);
+  const prefix = key === undefined ? undefined : process.to?.prefix;
+  const idOf = (op: string, before: string | undefined, round: number | undefined) =>
+    processId(process.name, key ?? childKey(seed, op, round), before);
+  const is = labelOf({ kind: "spawn", name: process.name });
+  // A rewind notes the keys of a task without knowing whether the code gives its own.
+  const ownKeys = "activity" in process ? keys : undefined;
+  const { messageSeed } = instance;
+  const derivedKeys = ({ data, op }: KeySource) => childKeySeed(data.seed, keyName(data, { op, is }), retried?.keys);
+  const keysOf = (op: string) =>
+    ownKeys ?? childKeys?.[op]?.seed ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
+  const own = values.input(input, process.to !== undefined);
+  const headers = { ...run.headers, ...options.headers };
+  // Wrong options throw before the journal has the start.
+  const spawn = newSpawn(process, "", newData(process, "", own), Object.assign({}, options, { headers }));
+  const make = (op: string): Effect => {
+    const fresh = secret(seed, "seed", inRound(op, retried?.round));
+    const data = Object.assign({}, spawn.data, {
+      seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
+      ...(childKeys?.[op]?.below && { childKeys: childKeys[op].below }),
+      ...(callers.length > 0 && { callers }),
+      ...(key !== undefined && !process.task && (retried ?? run.data.mayRepeat) && { mayRepeat: true as const }),
+      // An object outlives the message that has made it.
+      ...(!("eager" in process) && { parent: settings.id }),
+      ...(scope.inLoop && { inLoop: { op, ...(key !== undefined && { isNamed: true as const }) } }),
+    });
+    return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
+  };
+  // A replay can have another reference for the same input, or the input itself.
+  const isComparable = !isKeptReference(own) && !process.isRecorded;
+  const given = isComparable && `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
+  const notes = {
+    ...(given && { given }),
+    ...(prefix && { keyed: true as const }),
+    ...(retried && { round: retried.round }),
+  };
+  const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
+  const id = idOf(op, isKeyed ? prefix : undefined, round);
+  use(run, scope, op, id);
+  if (key !== undefined) noteNamed(run, id);
+  return {
+    id,
+    op,
+    keys: keysOf(op),
+    result: awaiting(scope, instance, resultOfRun(id, "spawned"), () => bind(run, id, undefined)),
+  };
+}
+
+export function processes(scope: Scope, instance: Instance): Processes {
+  const { run } = instance;
+  const { callers: waiting, retried } = run.data;
+
+  /** Ends the call `op` of a process when its time is over. */
+  const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
+    ...cases.at(Math.max(deadlineStart(run, scope), retried?.at ?? 0) + durationMs(within)),
+    read: () => {
+      bind(run, id, undefined);
+      const message = `${name} gave no result within ${durationText(within)}: does a worker serve it?`;
+      // A loop may run in the scope of the call by now.
+      unlessClosed(() => close(newScope(op, scope.thread, scope), instance, cancelChannel(id), message));
+      const details = { Kind: "call", Details: null };
+      return { ok: false, error: new Failure(message, { code: "timeout", details, maybeDone: true }) };
+    },
+  });
+
+  return {
+    spawn: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+      const { id, result, keys } = begin(scope, instance, process, input, options);
+      if (!run.bound.has(id)) bind(run, id, spawnsOf(scope));
+      return { id, result, keys };
+    },
+    call: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+      const { id, op, result } = begin(scope, instance, process, input, options, instance.callers ?? waiting);
+      const warning = deadlockWarning(instance.settings.process.limits, (process as Partial<AnyProcess>).limits);
+      if (warning) instance.settings.warn(warning);
+      if (process.bound ?? isInPart(scope)) bind(run, id, op);
+      if (process.within === undefined) return result;
+      const unbind = () => bind(run, id, undefined);
+      return awaiting(scope, instance, resultOfRun(id, "spawned"), unbind, giveUp(process, id, op));
+    },
+    result: (id) => awaiting(scope, instance, resultOfRun(id, "unread")),
+    cancel: (id, reason = null) => {
+      bind(run, id, undefined);
+      close(scope, instance, cancelChannel(id), reason);
+    },
+  };
+}
+
+export function channels(scope: Scope, instance: Instance): Channels {
+  const { run } = instance;
+  const { id } = instance.settings;
+
+  const make = (chan: ChannelLike<never, unknown>, buffer: number) => {
+    const Chan = named(chan);
+    instance.effect(scope, { kind: "make", chan: Chan }, () => ({
+      kind: "make",
+      make: { Chan, Buffer: buffer, KeepWaiters: true },
+    }));
+  };
+
+  return {
+    chan: <T>(buffer = 0, schema?: StandardSchema<unknown, T>): Channel<T> => {
+      const name = privateChannel(id, instance.name(scope, { kind: "chan" }).op);
+      if (buffer > 0) make(name, buffer);
+      return schema === undefined ? channel<T>(name) : channel<T>(name, schema);
+    },
+    make,
+    close: (chan, value) => close(scope, instance, chan, value),
+    promise: () => {
+      const { op } = instance.name(scope, { kind: "promise" });
+      const promise = promiseId(id, run.data.seed, op, useEpoch(run, scope));
+      use(run, scope, op, promise);
+      return awaiting(scope, instance, { ...cases.recv(promise), id: promise });
+    },
+    resolve: (promise, value) =>
+      close(scope, instance, promise, instance.values.message(value, "the value of a promise")),
+    reject: (promise, error) => close(scope, instance, promise, { error: { ...writeThrown(error) } }),
+  };
+}
+
+/** The ID of the promise that operation `op` of the process `id` makes. */
+export function promiseId(id: string, seed: string, op: string, epoch = 0): string {
+  return promiseChannel(id, op, secret(seed, "promise", inRound(op, epoch)));
+}
+
+/** A name that only those can guess who know the seed. */
+export function secret(seed: string, kind: string, op: string): string {
+  return new Random(seed, `${kind} ${op}`).hex();
+}
+
+/** Ignores that a channel is closed already, or has an invalid name: then nobody waits there. */
+export function unlessClosed(close: () => void): void {
+  try {
+    close();
+  } catch (error) {
+    if (!isSlctError(error, "closed", "bad_id")) throw error;
+  }
+}
+
+function close(scope: Scope, instance: Instance, chan: ChannelLike<never, unknown>, value?: unknown): void {
+  const Chan = named(chan);
+  const Value = value === undefined ? {} : { Value: instance.values.plain(value, "the value of a close") };
+  instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: { Chan, ...Value } }));
+}
+
+/** The receive of the result of one run, although a later run may have its ID. @param OfRun see `CaseBody` */
+export function resultOfRun(
+  run: string,
+  OfRun: "spawned" | "unread" | number,
+): Case<unknown> & { readonly id: string } {
+  const id = resultChannel(run);
+  const one = cases.recv(id);
+  return Object.assign(one, { id, body: () => ({ Op: caseOps.recv, Chan: id, OfRun }) });
+}
+
+/** A promise is a channel, and is settled by closing that channel with a value or an error. */
+function awaiting<T>(
+  scope: Scope,
+  instance: Instance,
+  received: Case<unknown> & { readonly id: string },
+  onSettled?: () => void,
+  limit?: Case<Failed>,
+): Awaiting<T> {
+  const { id } = received;
+  const settled = (result: ResultOut): Settled<T> => {
+    onSettled?.();
+    return settledOf(id, result, instance);
+  };
+  const one: Case<Settled<T>> = { body: received.body, label: received.label, read: settled, ...(limit && { limit }) };
+  const read = (outcome: Settled<T>) => {
+    if (outcome.ok) return outcome.value;
+    throw outcome.error;
+  };
+  return Object.assign(awaitable(scope, instance, one, read), { id });
+}
+
+function settledOf<T>(id: string, { Ok, Data }: ResultOut, { values }: Instance): Settled<T> {
+  if (Ok || typeof Data !== "object" || Data === null) return broken(id);
+  if ("error" in Data) return { ok: false, error: readError(Data["error"]) };
+  return "value" in Data ? { ok: true, value: restore(values.visible(Data as unknown as Stored)) as T } : broken(id);
+}
+
+/** Somebody has sent to the channel, or has closed it with another value. */
+function broken<T>(id: string): Settled<T> {
+  return { ok: false, error: readError({ message: `${id} was not settled as a promise`, code: "bad_promise" }) };
+}
+
+function named(chan: ChannelLike<never, unknown>): string {
+  const name = nameOf(chan);
+  if (name === null) throw new SlctError("bad_id", "The nil channel has no name.");
+  return name;
+}

@@ -1,0 +1,375 @@
+/**
+ * What every `p` of one run shares: the promises, signals and functions that stand for the interpreter's records.
+ *
+ * Nothing here is stored. A replay depends on the order of microtasks within a turn, so the number of `await`s between an
+ * answer and the code must stay as it is.
+ */
+import {
+  addEffect,
+  addOpen,
+  bind,
+  interrupt,
+  isTurnStored,
+  leaveCancellationToCode,
+  mismatchOf,
+  mustStop,
+  nameOperation,
+  newRun,
+  newStep,
+  outcomeOf,
+  progressOf,
+  step,
+  excludeOlderWorkers,
+  tell,
+  throwsInstead,
+  type Answer,
+  type Cancellation,
+  type Did,
+  type Effect,
+  type Named,
+  type Open,
+  type OpenSelect,
+  type OpenStep,
+  type Run,
+  type Scope,
+} from "../interpreter/for-code.js";
+import type { Json } from "../../protocol/responses.js";
+import { readAs, readEntry, type EffectEntry } from "../../runs/format/format.js";
+import { labelOf, type Operation } from "../../runs/format/operation.js";
+import type { JournalEntry, ProcessHeaders, StoredInput, WrittenError } from "../../runs/format/run.js";
+import type { StandardSchema } from "../values/channel.js";
+import { readError, SlctError } from "../values/errors.js";
+import type { ProcessRef } from "../values/reference.js";
+import type * as web from "../values/web.js";
+import { acceptInput, type RawInput } from "./accepts.js";
+import { causedBy, causesOf } from "./thrown.js";
+import type { LoopContext, Requested, StepContext } from "./context.js";
+import { callSite, placeOf } from "./guard.js";
+import type { Settings } from "./settings.js";
+import { never, valueOf, type StepCode } from "./step.js";
+import { Turns } from "./turn.js";
+import { Values } from "./values.js";
+
+/** `p` as it is made. The SDK's own processes need more than users do. */
+export interface OwnContext extends LoopContext {
+  readonly instance: Instance;
+  readonly request: (name: string) => Requested<unknown, unknown>;
+  /** The `p` of another scope of this run. */
+  readonly contextOf: (scope: Scope) => OwnContext;
+  readonly recorded: () => Recorded;
+  /** An object must answer a message whose handler is still in a loop. */
+  readonly leaveLoop: () => void;
+  /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
+  readonly accept: (schema: StandardSchema, message: RawInput) => Promise<Partial<StoredInput>>;
+}
+
+/** What the journal has at the next operations of a `p`: see recorded.ts. */
+export interface Recorded {
+  /** Whether the next operation has begun before. */
+  hasNext(): boolean;
+  /** The name of the step that is the next operation, if it has begun before. */
+  nextStep(): string | undefined;
+  /**
+   * If the next operation is a `p.call` that has begun before, replays it without knowing its workflow or its input.
+   * @param likely what the code would call today
+   */
+  replayCall(likely: Pick<ProcessRef<never, unknown>, "within"> | undefined): PromiseLike<unknown> | undefined;
+}
+
+/** Code in another program, which must be told what the promises of `p` cannot say. */
+export interface RemoteCode {
+  /** False: the worker must not keep it while its run waits. */
+  readonly mayStay: boolean;
+  /** The run is cancelled or has timed out. The code interrupts its operations by itself. */
+  cancelled(error: Error): void;
+  /** Whether it has this attempt already, from an earlier host. */
+  hasBegun(attempt: Pick<StepContext, "idempotencyKey" | "attempt">): boolean;
+  /** The service has stored a commit. */
+  stored(): void;
+  /** The code gets no further turn. */
+  closed(): void;
+}
+
+/** The end of a warning about something that will never be done. */
+export const endsWithout = "the run ends without it";
+/** The message of the error that a probe lets the code throw: see interpreter/way-out.ts. */
+export const probeText = "slct looks for the steps that have followed a bug";
+/** The most unused sends that are remembered. */
+const unusedMax = 100;
+
+/** A function of `p.defer`. */
+export interface Compensation {
+  readonly undo: () => PromiseLike<unknown>;
+  readonly scope: Scope;
+  /** A retry has put it off: it has begun, and waits for these operations. */
+  readonly begun?: PromiseLike<unknown>;
+  readonly waiting?: readonly Open[];
+}
+
+interface Waiter {
+  readonly resolve: (entry: JournalEntry) => void;
+  readonly reject: (error: unknown) => void;
+  readonly code: StepCode | undefined;
+}
+
+interface ThreadError {
+  readonly error: unknown;
+  readonly isAwaited: () => boolean;
+  readonly handle: Instance["onError"];
+}
+
+export class Instance {
+  readonly run: Run;
+  readonly settings: Settings;
+  readonly turns: Turns;
+  readonly values: Values;
+  /** What `p.defer` has registered. */
+  readonly compensations: Compensation[] = [];
+  /** Errors of schemas that the code has got for a value of a channel, with the select and the progress of the run then. */
+  readonly schemaErrors = new WeakMap<object, { readonly op: string; readonly progress: string }>();
+  /** Labels of the steps that the code has asked for in this turn. */
+  readonly newSteps: string[] = [];
+  /** Sends that are neither awaited nor selected yet, with their labels. */
+  readonly unusedSends = new Map<object, string>();
+  /** See {@link Settings.isTraced}. */
+  readonly trace: { readonly op: string; readonly is: string; readonly place: string }[] = [];
+  /**
+   * Gets what would end the run: a refusal by the service, and the errors that nobody awaits of threads that start from now
+   * on. An object fails only its message.
+   */
+  onError: ((error: unknown) => void) | undefined;
+  /** IDs of the objects that wait for what this one does now, and its own. Only objects set it. */
+  callers: readonly string[] | undefined;
+  /** Of an object: see message-keys.ts. */
+  messageSeed: string | undefined;
+  /** For each select that has taken a request without an answer so far: the function that tells its caller so. */
+  readonly unanswered = new Map<string, (hasThrown: boolean) => void>();
+  remote: RemoteCode | undefined;
+  /** The code has asked for a signal. */
+  hasInbox = false;
+  /** How many workers have taken the run since it was last put back. */
+  attempt = 1;
+  /** Weak, so that these go when the interpreter drops a record. */
+  readonly #waiters = new WeakMap<Open, Waiter>();
+  readonly #controllers = new WeakMap<Cancellation, AbortController>();
+  #threadErrors: ThreadError[] = [];
+
+  constructor(settings: Settings) {
+    this.settings = settings;
+    this.run = newRun(settings);
+    this.turns = new Turns(this.run, settings);
+    this.values = new Values(this.run, settings);
+  }
+
+  // ---- operations
+
+  /** @throws SlctError `not_durable`, `journal_mismatch` */
+  name(
+    scope: Scope,
+    operation: Operation,
+    { given, code }: { given?: string | undefined; code?: StepCode["run"] } = {},
+  ): Named {
+    const is = labelOf(operation);
+    this.turns.admit(is, code);
+    const named = nameOperation(this.run, scope, operation, is);
+    if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite()) });
+    const mismatch = mismatchOf(this.run, named, operation, given);
+    if (
+      this.settings.findsWayOut &&
+      throwsInstead(this.run, scope, { ...named, kind: operation.kind }, mismatch?.recorded)
+    )
+      // A host passes only its own errors on to the code.
+      throw this.settings.process.isHosted
+        ? new SlctError("not_durable", probeText, { details: { AsBug: true } })
+        : new Error(probeText);
+    if (mismatch) throw this.turns.mismatch(mismatch);
+    return named;
+  }
+
+  async select(
+    scope: Scope,
+    { cases, choice }: Pick<OpenSelect, "cases" | "choice">,
+    onOpen: (open: OpenSelect) => void,
+  ): Promise<JournalEntry> {
+    if (mustStop(this.run, scope)) return never();
+    const open: OpenSelect = { kind: "select", ...this.name(scope, { kind: "select", cases }), cases, choice };
+    tell(this.run, scope.thread);
+    const answer = this.wait(open);
+    onOpen(open);
+    return answer;
+  }
+
+  async step(
+    scope: Scope,
+    name: string,
+    run: StepCode["run"],
+    options: StepCode["options"],
+  ): Promise<Json | undefined> {
+    if (mustStop(this.run, scope)) return never();
+    const named = this.name(scope, { kind: "step", name }, { code: run });
+    tell(this.run, scope.thread);
+    const open = newStep(this.run, named, name, options.retry ?? {});
+    const entry = await this.wait(open, { run, options });
+    try {
+      return valueOf(entry);
+    } catch (error) {
+      throw causedBy(error, ...causesOf(open.aborted));
+    }
+  }
+
+  /**
+   * @param notes for its entry in the journal, which is checked for the same `given`
+   * @throws SlctError if the service refuses the effect. That shows when the run is put back; then the code runs again up
+   * to here
+   */
+  effect(
+    scope: Scope,
+    operation: Operation,
+    make: (op: string) => Effect,
+    notes: Partial<Did> = {},
+  ): EffectEntry & { readonly op: string } {
+    const entry = addEffect(this.run, this.name(scope, operation, notes), make, notes);
+    const effect = readEntry(entry) as EffectEntry;
+    if (effect.refusal) throw refusal(effect.refusal);
+    return Object.assign({}, effect, { op: entry.op });
+  }
+
+  /** A child is not cancelled when the code around its start ends. */
+  release(id: string): void {
+    bind(this.run, id, undefined);
+  }
+
+  wait(open: Open, code?: StepCode): Promise<JournalEntry> {
+    addOpen(this.run, open);
+    return new Promise((resolve, reject) => this.#waiters.set(open, { resolve, reject, code }));
+  }
+
+  codeOf(open: OpenStep): StepCode {
+    return this.#waiters.get(open)?.code as StepCode;
+  }
+
+  /** Must be called in a turn. */
+  answer(answer: Answer): void {
+    const waiter = this.#waiters.get(answer.open);
+    if ("error" in answer) return waiter?.reject(answer.error);
+    const { entry } = answer;
+    const result = readAs(entry, "step", "loop")?.result;
+    waiter?.resolve(result ? { ...entry, ...this.values.visible(result) } : entry);
+  }
+
+  /** Applies a schema between two turns. @param op the receive of the message; undefined for the input of the run */
+  accept(schema: StandardSchema, given: RawInput, op?: string): Promise<Partial<StoredInput>> {
+    return this.turns.between(async () => {
+      const input = await acceptInput(schema, given);
+      step(this.run, { kind: "accepted", op, input });
+      return input ?? given;
+    });
+  }
+
+  /** The select whose value has caused this error of a schema, unless the code has run a step or stored something since. */
+  selectOfInvalid(thrown: unknown): string | undefined {
+    const known = this.schemaErrors.get(thrown as object);
+    return known?.progress === progressOf(this.run) ? known.op : undefined;
+  }
+
+  // ---- cancellations and threads
+
+  /** Made when the code first asks for it. */
+  signalOf(cancellation: Cancellation): web.AbortSignal {
+    const known = this.#controllers.get(cancellation);
+    if (known) return known.signal;
+    const controller = new AbortController();
+    this.#controllers.set(cancellation, controller);
+    if (cancellation.reason) controller.abort(cancellation.reason);
+    return controller.signal;
+  }
+
+  /** Tells the code of cancellations that have begun with `error`. Must be called in a turn. */
+  interrupt(begun: readonly Cancellation[], error: Error): void {
+    for (const one of begun) this.#controllers.get(one)?.abort(error);
+    for (const answer of interrupt(this.run, error)) this.answer(answer);
+  }
+
+  /** Tells the code that its run is cancelled or has timed out. Must be called in a turn. */
+  cancel(begun: readonly Cancellation[], error: Error): void {
+    if (this.remote === undefined) return this.interrupt(begun, error);
+    this.remote.cancelled(error);
+    for (const answer of leaveCancellationToCode(this.run)) this.answer(answer);
+  }
+
+  /**
+   * Starts a thread. Its error goes to the code that awaits it. If nobody does, it ends the run, unless a cancellation has
+   * ended the thread.
+   */
+  go<T>(run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
+    let isAwaited = false;
+    const handle = this.onError;
+    const thread = (async () => run())();
+    thread.catch((error: unknown) => {
+      if (!isCancelled()) this.#threadErrors.push({ error, isAwaited: () => isAwaited, handle });
+    });
+    return {
+      then: (onValue, onError) => {
+        isAwaited = true;
+        return thread.then(onValue, onError);
+      },
+    };
+  }
+
+  /** Takes the first error of a thread that nobody awaits. The others are dropped. */
+  takeError(): ThreadError | undefined {
+    return this.#threadErrors.splice(0).find(({ isAwaited }) => !isAwaited());
+  }
+
+  /** Called at the end of a turn. A send that is still unused most likely lacks an `await`. */
+  warnOfUnused(): void {
+    const { id, warn } = this.settings;
+    const isDone = "value" in (outcomeOf(this.run) ?? {});
+    const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
+    for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
+    this.newSteps.length = 0;
+    for (const text of this.run.warnings) warn(`run ${id}: ${text}`, `${this.settings.process.name} ${text}`);
+    this.run.warnings.clear();
+    if (unused.length > unusedMax) this.unusedSends.clear();
+  }
+
+  // ---- for the SDK's own processes
+
+  /** See {@link isTurnStored}. */
+  get isTurnStored(): boolean {
+    return isTurnStored(this.run);
+  }
+
+  setHeaders(headers: ProcessHeaders = {}): void {
+    for (const name of Object.keys(this.run.headers)) delete this.run.headers[name];
+    Object.assign(this.run.headers, headers);
+  }
+
+  /** For the SDK's own workflow code, where it does what workers up to 0.4 cannot replay. */
+  excludeOlderWorkers(): void {
+    excludeOlderWorkers(this.run);
+  }
+
+  /** For code that undoes its work in its own way, and so cannot be retried. */
+  forbidRetry(): void {
+    step(this.run, { kind: "noRetry" });
+  }
+
+  /** For such code, if it has failed to undo something. */
+  owe(error: WrittenError): void {
+    step(this.run, { kind: "owed", error });
+  }
+}
+
+function refusal(error: WrittenError): Error {
+  if (error.code === "deadlock") return readError(error);
+  return new SlctError(error.code === "exists" || error.code === "not_durable" ? error.code : "closed", error.message);
+}
+
+/** `p` with other members. Its getters stay: their values change, and to read `signal` counts as being told. */
+export function extended<P extends object, Own extends object>(p: P, own: Own): P & Own {
+  return Object.defineProperties({} as P & Own, {
+    ...Object.getOwnPropertyDescriptors(p),
+    ...Object.getOwnPropertyDescriptors(own),
+  });
+}

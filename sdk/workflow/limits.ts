@@ -1,0 +1,206 @@
+/**
+ * Limits of processes and activities that hold across all workers, as definitions declare them. The engine enforces them.
+ */
+import type { Json } from "../../protocol/responses.js";
+import { keyText, mistakeIn, namedLimits, needOf, partIn } from "../../protocol/definitions.js";
+import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.js";
+import type { RunNeed } from "../../protocol/requests.js";
+import {
+  boundText,
+  gateId,
+  limitType,
+  ruleId,
+  type Bound,
+  type LimitKind,
+  type LimitName,
+} from "../../protocol/frozen/limits.js";
+import { limitKinds, parseBound } from "../../protocol/limits.js";
+import { carrying, problemsOf, shown } from "../values/options.js";
+import { limitOptionKinds } from "./options.js";
+
+/** A limit with options. */
+export interface Keyed<Input, Limit> {
+  /** The value: a number for `concurrency`, or a string such as `100/15m` for `rate`. */
+  readonly limit: Limit;
+  /**
+   * Gives the key of an input, as a string or a number. Each key has its own limit. A string in place of the function
+   * means the same as `name`.
+   */
+  readonly key?: string | { of(input: Input): string | number }["of"];
+  /**
+   * In place of `key`: the field of the input that has the key, such as `tenant`. Programs without your code can read
+   * it too.
+   */
+  readonly keyField?: string;
+  /**
+   * All workflows and activities that use this name share the limit. If their values differ in one worker, the lower
+   * one counts.
+   */
+  readonly name?: string;
+  /**
+   * How much of the limit a run uses, such as its tokens. It is rounded up, and at least 1. A run that is heavier than
+   * the limit starts alone. Default 1.
+   */
+  readonly weight?: { of(input: Input): number }["of"];
+  /** In place of `weight`: the field of the input that has the weight, such as `usage.tokens`. */
+  readonly weightField?: string;
+  /** At a full limit, a new run waits (default), is cancelled (`drop`), or cancels the oldest run (`replace`). */
+  readonly full?: "wait" | "drop" | "replace";
+  /** For the rate of an activity: every attempt waits for the rate, not only the first one. Default false. */
+  readonly attempts?: boolean;
+}
+
+/** When runs may begin. A run must pass all limits of a list. The values of the highest version count. */
+export interface Limits<Input> {
+  /** The most runs that have started and not ended, across all workers. Default: no limit. */
+  readonly concurrency?: number | Keyed<Input, number> | readonly (number | Keyed<Input, number>)[];
+  /** The most starts in any period of this length, such as `2/s` or `100/15m`. Default: no limit. */
+  readonly rate?: string | Keyed<Input, string> | readonly (string | Keyed<Input, string>)[];
+}
+
+/** One limit of a definition. */
+export interface Declared extends LimitName {
+  readonly bound: Bound;
+  /** The workflow, or `queue:activity`. */
+  readonly owner: string;
+  readonly full: "drop" | "replace" | undefined;
+  readonly attempts: boolean;
+  readonly defined: DefinedLimit;
+}
+
+/** So many runs at once, or so many starts in `periodMs`. */
+export interface Rule {
+  readonly count: number;
+  readonly periodMs?: number;
+}
+
+/** What a run needs of a limit. */
+export interface Demand extends Rule {
+  readonly limit: Declared;
+  /** The ID of its gate in release 0.3.0, and the key in that ID. */
+  readonly gate: string;
+  readonly key: string;
+  readonly weight: number;
+  readonly need: RunNeed;
+}
+
+/** The limits of a definition. */
+export interface LimitsOf {
+  /** A demand carries a warning if its key or weight is senseless. */
+  (input: Json): readonly Demand[];
+  readonly declared?: readonly Declared[];
+}
+
+/** A host adds the values that the fields have if an input lacks them. Its program applies such defaults only later. */
+export interface Defaults {
+  readonly keyDefault?: Json;
+  readonly weightDefault?: Json;
+}
+
+type Options = Keyed<never, number | string> & Defaults;
+
+/** Undefined without limits. @throws RangeError for what is no limit */
+export function limitsOf(owner: string, limits: Limits<never>, isTask = false): LimitsOf | undefined {
+  const given = limitKinds.flatMap((kind) => optionsIn(limits[kind]).map((options) => ({ kind, options })));
+  if (given.length === 0) return undefined;
+  const defined = given.map(({ kind, options }) => definedLimit(kind, options));
+  const mistake = given.map(({ options }) => conflictIn(options)).find(Boolean) ?? mistakeIn(defined, isTask);
+  if (mistake !== undefined) {
+    const slips = problemsOf({ concurrency: limits.concurrency, rate: limits.rate }, limitOptionKinds);
+    throw new RangeError(`${owner}: ${[mistake, ...slips.map(({ text }) => text)].join("; ")}`);
+  }
+  const declared = namedLimits(owner, defined).map((limit) => {
+    const { Full: full, Attempts: attempts = false } = limit.defined;
+    return { ...limit, owner, full, attempts };
+  });
+  const all = given.map(({ options }, at) => ({ options, limit: declared[at] as Declared }));
+  const applied = all.filter(({ limit }) => limit.bound.count !== null);
+  return Object.assign((input: Json) => applied.map((one) => demandOf(one, input)), { declared });
+}
+
+function optionsIn(given: Limits<never>[LimitKind]): Options[] {
+  const all = given === undefined ? [] : [given].flat();
+  return all.map((one) => (typeof one === "object" && one !== null ? one : { limit: one }));
+}
+
+function conflictIn({ key, keyField, weight, weightField }: Options): string | undefined {
+  if (typeof key === "function" && keyField) return "give a limit `key` or `keyField`, not both";
+  return weight && weightField ? "give a limit `weight` or `weightField`, not both" : undefined;
+}
+
+function definedLimit(Kind: LimitKind, options: Options): DefinedLimit {
+  const { limit, key, keyField, name, weight, weightField, full, attempts } = options;
+  const bound = parseBound(Kind, limit);
+  const partOf = (code: unknown, Field: unknown, Default: Json | undefined): InputPart | undefined => {
+    if (typeof code === "function") return "code";
+    return Field && typeof Field === "string" ? { Field, Default } : undefined;
+  };
+  return {
+    Kind,
+    Name: name ?? (typeof key === "string" ? key : undefined),
+    Value: bound && bound.count !== 0 ? boundText(bound) : String(limit),
+    Key: partOf(key, keyField, options.keyDefault),
+    Weight: partOf(weight, weightField, options.weightDefault),
+    Full: full === "drop" || full === "replace" ? full : undefined,
+    Attempts: attempts ? true : undefined,
+  };
+}
+
+function shareOf({ Key, Weight }: DefinedLimit, { key, weight }: Options, input: Json): Share {
+  const read = (part: InputPart | undefined) => (typeof part === "object" ? partIn(input, part) : 1);
+  return {
+    key: typeof key === "function" ? String(key(input as never)) : Key && keyText(read(Key)),
+    weight: typeof weight === "function" ? weight(input as never) : read(Weight),
+  };
+}
+
+function demandOf({ limit, options }: { limit: Declared; options: Options }, input: Json): Demand {
+  const { key, weight } = shareOf(limit.defined, options, input);
+  const isWeight = typeof weight === "number" && weight >= 0;
+  const what = "key" in options && (options.key ?? key) === undefined ? "undefined" : senseless(key);
+  const where = (option: "key" | "weight") =>
+    `${limit.owner}: \`${limit.kind}.${option}${options[`${option}Field`] ? "Field" : ""}\``;
+  const warnings = [
+    ...(what === undefined ? [] : [`${where("key")} gives ${what}: all such runs share one limit`]),
+    ...(isWeight ? [] : [`${where("weight")} gives ${shown(weight)}: such a run counts as 1`]),
+  ];
+  const need = needOf(limit, { key, weight });
+  const gate = gateId(limit, key);
+  return carrying(warnings, {
+    ...(limit.bound as Rule),
+    limit,
+    need,
+    gate,
+    key: gate.slice(limitType.length + 1),
+    weight: need.Weight ?? 1,
+  });
+}
+
+/** A run keeps its places while it waits for a child. So callers can fill a limit that their children need. */
+export function deadlockWarning(
+  caller: LimitsOf | undefined,
+  child: Pick<LimitsOf, "declared"> | undefined,
+): string | undefined {
+  const needed = child?.declared?.filter(({ kind, bound }) => kind === "concurrency" && bound.count !== null);
+  for (const limit of needed ?? []) {
+    const held = caller?.declared?.find((own) => ruleId(own) === ruleId(limit));
+    if (held === undefined) continue;
+    return (
+      `${held.owner} calls ${limit.owner}, and both need the concurrency limit ${limit.name}. ` +
+      `When callers fill it${limit.isKeyed ? " for the key of a child" : ""}, they wait for ever. Give the child another limit`
+    );
+  }
+  return undefined;
+}
+
+/** A limit of Infinity is none. */
+export function isLimited(limits: LimitsOf | undefined): boolean {
+  return limits?.declared?.some(({ bound }) => bound.count !== null) ?? false;
+}
+
+/** What a key is, if it does not tell inputs apart. It is still used, because workers of earlier releases use it. */
+function senseless(key: string | undefined): string | undefined {
+  if (key === "") return "an empty text";
+  if (key?.includes("[object ")) return key.includes("[object Promise]") ? "a promise" : "an object";
+  return key === "undefined" || key === "null" || key === "NaN" ? key : undefined;
+}

@@ -1,0 +1,220 @@
+/**
+ * Makes the `p` of a scope: of the main function, a thread, or an iteration of a loop.
+ */
+import {
+  beginPart,
+  endOperation,
+  endScope,
+  epochOf,
+  hasChangesOf,
+  isWaiting,
+  lastOp,
+  leaveLoop,
+  newScope,
+  noteTimeout,
+  notice,
+  passSpawns,
+  readClock,
+  step,
+  takesNewWay,
+  tell,
+  useEpoch,
+  type Cancellation,
+  type Scope,
+} from "../interpreter/for-code.js";
+import { durationText } from "../../protocol/duration.js";
+import { readAs } from "../../runs/format/format.js";
+import { labelOf } from "../../runs/format/operation.js";
+import { startSelect } from "../../runs/format/run.js";
+import { inRound, Random } from "../../runs/format/random.js";
+import { durationMs, isLimit } from "../values/duration.js";
+import { Failure, SlctError } from "../values/errors.js";
+import { withGetter } from "../values/getter.js";
+import { slipsOf, type Kinds } from "../values/options.js";
+import { causedBy } from "./thrown.js";
+import type { ProcessContext, ProcessInfo } from "./context.js";
+import { channels, processes } from "./effects.js";
+import { inboxes } from "./inboxes.js";
+import type { Instance, OwnContext } from "./instance.js";
+import { loopDone, runLoop } from "./loop.js";
+import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./map.js";
+import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
+import { otherRun } from "./other-runs.js";
+import { recorded } from "./recorded.js";
+import { request } from "./requests.js";
+import { running, waiting } from "./waiting.js";
+
+export function makeContext(scope: Scope, instance: Instance): OwnContext {
+  const { run } = instance;
+  const p: Omit<OwnContext, "signal"> = {
+    now: () => readClock(run, scope),
+    ...waiting(scope, instance),
+    ...processes(scope, instance),
+    ...channels(scope, instance),
+    ...inboxes(scope, instance),
+    request: (name) => request(scope, instance, name),
+    run: otherRun.bind(undefined, scope, instance) as ProcessContext["run"],
+    ...work(scope, instance),
+    map: mapping(scope, instance),
+    ...chance(scope, instance),
+    since: (version) => since(scope, instance, String(version)),
+    done: <R>(value?: R) => loopDone(value as R),
+    vars: run.vars,
+    defer: (undo) => {
+      instance.turns.admit("p.defer");
+      if (scope.inLoop)
+        throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
+      const { epoch = 0 } = epochOf(run, scope);
+      if (epoch < (run.data.defersFrom ?? 0)) return;
+      instance.compensations.push({ undo, scope });
+      step(run, { kind: "deferred" });
+    },
+    headers: run.headers,
+    info: infoOf(instance),
+    log: instance.settings.log.lines,
+    instance,
+    contextOf: (other) => makeContext(other, instance),
+    recorded: () => recorded(scope, instance),
+    leaveLoop: () => leaveLoop(scope),
+    accept: (schema, message) => instance.accept(schema, message, lastOp(scope)),
+  };
+  return withGetter(p, "signal", () => {
+    notice(scope.thread, scope.thread.cancellation);
+    return instance.signalOf(scope.thread.cancellation);
+  });
+}
+
+/** The function that starts a branch of `scope`. */
+function branching(scope: Scope, instance: Instance) {
+  const { run } = instance;
+  const { thread: outer } = scope;
+  return <T>(
+    kind: "go" | "scope" | "map",
+    part: Cancellation,
+    code: (p: ProcessContext, own: Scope) => PromiseLike<T>,
+    given?: string,
+  ) => {
+    const { op, is } = instance.name(scope, { kind }, { given });
+    const own = newScope(op, part.newThread(), scope);
+    const isLate = part.reason !== undefined;
+    const isCancelled = () => !isLate && part.tellsLater && own.thread.knowsOfEnd;
+    const thread = instance.go(() => code(makeContext(own, instance), own), isCancelled);
+    // An error of a cancelled thread tells the one that awaits it.
+    const then: typeof thread.then = (onValue, onError) =>
+      thread.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
+    return running<T, PromiseLike<T>>({ then }, { op, is }, () => endScope(run, own, true));
+  };
+}
+
+function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
+  const { run } = instance;
+  const { thread: outer } = scope;
+
+  const begin = branching(scope, instance);
+
+  return {
+    go: (code) => begin("go", outer.cancellation, code),
+    idle: (duration) => begin("go", outer.cancellation, (p) => p.sleep(duration)),
+    scope: (body, options = {}) => {
+      const { timeout, cancel } = options;
+      check(instance, "p.scope", options, scopeKinds);
+      const part = outer.cancellation.part(cancel === "ignore");
+      return begin("scope", part, async (p, own) => {
+        const details = { Kind: "scope", Details: null };
+        const late = () => {
+          const error = new Failure(`it took longer than ${durationText(timeout)}`, {
+            code: "timeout",
+            details,
+            maybeDone: true,
+          });
+          noteTimeout(run, own);
+          instance.interrupt(part.begin(causedBy(error, `${own.path}.1`), true), error);
+        };
+        try {
+          tell(run, outer);
+          if (isLimit(timeout)) p.after(durationMs(timeout)).then(late, () => undefined);
+          beginPart(own);
+          const value = await body(p);
+          passSpawns(run, own);
+          return value;
+        } finally {
+          outer.cancellation.leave(part);
+          endScope(run, own);
+        }
+      });
+    },
+    step: (name, code, options = {}) => {
+      const label = labelOf({ kind: "step", name });
+      check(instance, label, options, notedStepKinds);
+      const result = instance.step(scope, name, code, options) as Promise<never>;
+      const op = lastOp(scope);
+      if (isWaiting(run, op)) instance.newSteps.push(label);
+      return running(result, { op, is: label }, () => endOperation(run, op));
+    },
+    loop: (carry, body) =>
+      runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance))),
+  };
+}
+
+function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
+  return (given, each, options = {}) => {
+    const { concurrency = defaultConcurrency } = options;
+    const items = checkedItems(given, concurrency);
+    check(instance, "p.map", options, mapKinds);
+    const fingerprint = fingerprintOf(items);
+    const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
+    const part = scope.thread.cancellation.part(false);
+    const runAll = async (_: ProcessContext, own: Scope) => {
+      try {
+        tell(instance.run, scope.thread);
+        return await runMap(own, instance, { total: items.length, concurrency, fingerprint, runItem });
+      } finally {
+        scope.thread.cancellation.leave(part);
+      }
+    };
+    return branching(scope, instance)("map", part, runAll, fingerprint);
+  };
+}
+
+/** The name of a step may have a number or an ID, so `what` does not count for whether a warning is new. */
+function check({ settings }: Instance, what: string, options: unknown, kinds: Kinds): void {
+  const { name } = settings.process;
+  for (const { text } of slipsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
+}
+
+function chance(scope: Scope, instance: Instance): Pick<ProcessContext, "random" | "uuid"> {
+  const streams = new Map<number, Random>();
+  const draw = (label: string) => {
+    instance.turns.admit(label);
+    const epoch = useEpoch(instance.run, scope);
+    const stream = streams.get(epoch) ?? new Random(instance.run.data.seed, inRound(scope.path, epoch));
+    streams.set(epoch, stream);
+    return stream;
+  };
+  return { random: () => draw("p.random").next(), uuid: () => draw("p.uuid").uuid() };
+}
+
+function since(scope: Scope, { run, turns, settings }: Instance, version: string): boolean {
+  const { name, version: own } = settings.process;
+  const label = `p.since(${version})`;
+  turns.admit(label);
+  // Runs would take the new way now, and be sent the old way when they move to that version.
+  if (!hasChangesOf(own, version)) {
+    const advice = `it takes the version of its workflow or a lower one. Give ${name} the version ${version}`;
+    throw turns.break(new SlctError("not_durable", `${label} is in version ${own} of ${name}, but ${advice}`));
+  }
+  const isNew = takesNewWay(run, scope, version);
+  settings.onSince?.(version, isNew);
+  return isNew;
+}
+
+function infoOf(instance: Instance): ProcessInfo {
+  const {
+    id,
+    process: { name, version },
+  } = instance.settings;
+  const start = instance.run.journal.get(startSelect);
+  const startedAt = readAs(start, "wait")?.firedAt ?? 0;
+  const info = { id, name, key: id.slice(name.length + 1), version, startedAt };
+  return withGetter(info, "attempt", () => instance.attempt);
+}

@@ -1,0 +1,135 @@
+/**
+ * `p.map`: a sliding window of branches. Each item is the branch with its own number, so its keys do not depend on timing.
+ */
+import { bytesReplacer } from "../values/json.js";
+import {
+  beginMap,
+  completeItem,
+  endMap,
+  endScope,
+  freePlacesOfItem,
+  lastOp,
+  mustStop,
+  newScope,
+} from "../interpreter/for-code.js";
+import type { OpenMap, Scope } from "../interpreter/for-code.js";
+import { fingerprint, hashOf } from "../../protocol/frozen/fingerprint.js";
+import { errorOf } from "../../runs/format/format.js";
+import { Failure } from "../values/errors.js";
+import type { Instance } from "./instance.js";
+import { causedBy, causesOf, isOutcome } from "./thrown.js";
+
+export const defaultConcurrency = 10;
+/** Each running item may need one of the selects of its state. */
+const concurrencyMax = 1000;
+/** A worker that takes the run over reads the entries of all items. */
+const itemsMax = 1_000_000;
+
+export interface Mapping<R> {
+  readonly total: number;
+  readonly concurrency: number;
+  readonly fingerprint: string;
+  readonly runItem: (index: number, scope: Scope) => PromiseLike<R>;
+}
+
+/** @throws RangeError */
+export function checkedItems<T>(items: Iterable<T>, concurrency: number): T[] {
+  if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
+    throw new RangeError(`p.map: concurrency must be a whole number from 1 to ${concurrencyMax}, not ${concurrency}`);
+  const list: T[] = [];
+  for (const item of items)
+    if (list.push(item) > itemsMax)
+      throw new RangeError(`p.map takes at most ${itemsMax} items. Put it into a p.loop over pages`);
+  return list;
+}
+
+/** A replay with other items would give the results of some items to others. */
+export function fingerprintOf(items: readonly unknown[]): string {
+  const hash = items.reduce<number>((last, item) => hashOf(`${textOf(item)},`, last), 0);
+  return `${items.length} items ${fingerprint("", hash)}`;
+}
+
+/** An item is not stored, so it need not be JSON. */
+function textOf(item: unknown): string | undefined {
+  try {
+    return JSON.stringify(item, bytesReplacer);
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param scope that of the map, with a cancellation of its own */
+export async function runMap<R>(scope: Scope, instance: Instance, mapping: Mapping<R>): Promise<R[]> {
+  const map = beginMap(instance.run, scope, mapping);
+  try {
+    const outcome = await new Promise<Outcome<R>>((end) => slide(map, instance, mapping, end));
+    if ("error" in outcome) throw outcome.error;
+    return outcome.results;
+  } finally {
+    endMap(instance.run, map);
+    endScope(instance.run, scope);
+  }
+}
+
+type Outcome<R> = { readonly results: R[] } | { readonly error: unknown };
+
+/** After a failure it waits for the running items, so that their results are kept and no compensation runs beside them. */
+function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (outcome: Outcome<R>) => void): void {
+  const { scope, counts } = map;
+  const { cancellation } = scope.thread;
+  const results = new Array<R>(counts.total);
+  const errors: unknown[] = [];
+  let aborted: readonly string[] = [];
+
+  const fill = () => {
+    const isStopped = errors.length > 0 || cancellation.reason !== undefined;
+    while (!isStopped && scope.count < counts.total && counts.running < map.concurrency) void runItem();
+    if (counts.running > 0) return;
+    if (counts.completed === counts.total) return end({ results });
+    // A retry repeats the steps that the failure has aborted, even if their items have caught that.
+    const failed = aborted.filter((op) => hasError(instance, op));
+    end({ error: causedBy(errors[0] ?? cancellation.reason, ...errors.flatMap(causesOf), ...failed) });
+  };
+  const fail = (error: unknown) => {
+    counts.running -= 1;
+    if (errors.push(error) > 1 || cancellation.reason) return;
+    counts.failed += 1;
+    aborted = stopItems(scope, instance);
+  };
+  const runItem = async () => {
+    const index = scope.count++;
+    counts.running += 1;
+    const item = newScope(lastOp(scope), cancellation.newThread(), scope);
+    const code = async () => mapping.runItem(index, item);
+    try {
+      results[index] = await code();
+      if (mustStop(instance.run, scope)) return;
+      completeItem(instance.run, map, mapping.concurrency);
+    } catch (error) {
+      // A bug pauses the run, and must leave no trace in its journal.
+      if (!isOutcome(error)) return end({ error });
+      fail(error);
+    }
+    freePlacesOfItem(instance.run, item.path);
+    fill();
+  };
+  fill();
+}
+
+/** Cancels the running items, unless they compensate. @returns their open operations */
+function stopItems({ path, thread }: Scope, instance: Instance): string[] {
+  if (isUndoing(instance)) return [];
+  const open = Array.from(instance.run.open.values(), ({ op }) => op).filter((op) => op.startsWith(`${path}.`));
+  const reason = new Failure("another item of p.map has failed", { code: "cancelled" });
+  instance.interrupt(thread.cancellation.begin(reason, true), reason);
+  return open;
+}
+
+function isUndoing({ run }: Instance): boolean {
+  return run.phase.is === "undoing";
+}
+
+function hasError({ run }: Instance, op: string): boolean {
+  const entry = run.journal.get(op);
+  return entry !== undefined && errorOf(entry) !== undefined;
+}

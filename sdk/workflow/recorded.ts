@@ -1,0 +1,33 @@
+/**
+ * Lets the SDK's own process code follow the journal, where its operations depend on values that a deployment may change.
+ * Such code asks for what the run has done before, and decides freely only where the journal ends.
+ */
+import { operationAhead, type Scope } from "../interpreter/for-code.js";
+import { caseOps } from "../../runs/format/operation.js";
+import { processes } from "./effects.js";
+import type { Instance, Recorded } from "./instance.js";
+
+export function recorded(scope: Scope, instance: Instance): Recorded {
+  const { run } = instance;
+  return {
+    hasNext: () => operationAhead(run, scope, 1) !== undefined,
+    nextStep: () => {
+      const next = operationAhead(run, scope, 1);
+      return next?.kind === "step" ? next.name : undefined;
+    },
+    replayCall: (likely) => {
+      const [start, wait] = [operationAhead(run, scope, 1), operationAhead(run, scope, 2)];
+      if (start?.kind !== "spawn") return undefined;
+      const hasDeadline = wait?.kind === "select" && wait.cases.some(({ Op }) => Op === caseOps.time);
+      // The service has the deadline of a recorded wait. The duration only gives that wait the same cases.
+      const within = wait === undefined ? likely?.within : hasDeadline ? (likely?.within ?? "1 day") : undefined;
+      const called = {
+        name: start.name,
+        version: "",
+        isRecorded: true,
+        ...(within !== undefined && { within }),
+      } as const;
+      return processes(scope, instance).call(called, null);
+    },
+  };
+}

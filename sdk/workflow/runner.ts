@@ -1,0 +1,228 @@
+/**
+ * The driver of the interpreter: it gives it what has happened, and runs the code in the turns that follow from that.
+ *
+ * It decides nothing that is stored, and sends no request: worker/activation.ts stores the run, and runs its steps.
+ */
+import {
+  brokenBy,
+  hasBegunAround,
+  isBuiltIn,
+  isOver,
+  mayRetry,
+  restartIteration,
+  step,
+  takeTurn,
+  withoutValue,
+  type Commit,
+  type Delivery,
+  type OpenStep,
+  type Rewind,
+  type Run,
+  type Span,
+  type StepResult,
+  type Turn,
+} from "../interpreter/for-code.js";
+import type { ResultOut } from "../../protocol/responses.js";
+import type { StepNotes, Stored, WrittenError } from "../../runs/format/run.js";
+import { readError, SlctError, writeError } from "../values/errors.js";
+import { readable, writeThrown } from "../values/frames.js";
+import { inputOf } from "../values/json.js";
+import { intercept } from "../values/intercept.js";
+import { bugOf, isOutcome, causesOf } from "./thrown.js";
+import { compensate } from "./compensations.js";
+import { Instance, probeText } from "./instance.js";
+import { makeContext } from "./make-context.js";
+import type { Settings } from "./settings.js";
+import { notesOf, notesWarning } from "./step-notes.js";
+import { isNeverRetried } from "./step.js";
+
+const unawaitedText =
+  "a branch has failed while nothing awaited it, so no catch gets its error. To catch it, await the branches together with Promise.all";
+
+export class Runner {
+  readonly run: Run;
+  readonly instance: Instance;
+  /** What has ended a probe for the way out of a bug. */
+  thrown: { readonly isOwn: boolean; readonly causes: readonly string[] } | undefined;
+  #beginUndo: () => void = () => undefined;
+
+  private constructor(settings: Settings) {
+    this.instance = new Instance(settings);
+    this.run = this.instance.run;
+  }
+
+  /** Runs the code with all entries of its journal. New code that does not fit may begin an iteration again. */
+  static async open(settings: Settings): Promise<Runner> {
+    const runner = new Runner(settings);
+    await settings.log.replay(() => runner.#takeTurns());
+    const { migrating, left = [] } = settings;
+    const broken = brokenBy(runner.run);
+    if (migrating === undefined || broken?.code !== "journal_mismatch") return runner;
+    const op = broken.details["Op"] as string;
+    const again = !hasBegunAround(settings, op) && restartIteration(op, runner.run.data, migrating);
+    if (!again) return runner;
+    runner.close();
+    return Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) });
+  }
+
+  /** To be called when the code gets no further turn. Its record can still be read. */
+  close(): void {
+    this.instance.remote?.closed();
+  }
+
+  /**
+   * The way on for a run that is broken because its code has not caught the error of a schema: a sender must not stop a run.
+   * Undefined if the code has run a step or stored something since it got that error.
+   */
+  withoutInvalidValue(): Rewind | undefined {
+    const cause = brokenBy(this.run)?.cause;
+    const op = this.instance.selectOfInvalid(cause);
+    return op === undefined ? undefined : withoutValue(this.run, op, writeError(cause));
+  }
+
+  /** A new runner, whose code knows what the service has refused. */
+  async rewind({ origin, error, results }: Rewind): Promise<Runner> {
+    const again = await Runner.open({ ...this.instance.settings, ...origin });
+    this.close();
+    again.instance.attempt = this.instance.attempt;
+    if (error) await again.#turn(() => again.#refuse(error));
+    await again.deliver(results);
+    return again;
+  }
+
+  deliver(results: readonly ResultOut[], before: Omit<Delivery, "results"> = {}): Promise<void> {
+    step(this.run, { kind: "results", results, ...before });
+    return this.#takeTurns();
+  }
+
+  /** @returns whether the step will be tried again */
+  async endStep(op: string, result: StepResult, span?: Span): Promise<boolean> {
+    const open = this.run.open.get(op);
+    if (open?.kind !== "step" || isOver(this.run)) return false;
+    const isFinal =
+      "thrown" in result &&
+      mayRetry(this.run, open, result.thrown) &&
+      isNeverRetried(this.instance.codeOf(open), result.thrown);
+    const notes = "thrown" in result ? undefined : this.#notesOf(open, result);
+    step(this.run, { kind: "attemptEnded", op, result, isFinal, span, notes });
+    const isRetried = open.state === "sleeping";
+    await this.#takeTurns();
+    return isRetried;
+  }
+
+  /** To be called when the service has stored `commit`. */
+  stored(commit: Commit): void {
+    step(this.run, { kind: "stored", commit });
+    step(this.run, { kind: "time", nowMs: this.instance.settings.nowMs() });
+    this.instance.settings.log.stored();
+    this.instance.remote?.stored();
+  }
+
+  /** A mistake in the notes must not fail or repeat a step that has done its work. */
+  #notesOf(open: OpenStep, result: Stored): StepNotes | undefined {
+    const { settings } = this.instance;
+    try {
+      return notesOf(this.instance.codeOf(open), result);
+    } catch (error) {
+      const { text, key } = notesWarning(settings.process, { label: open.is, reason: writeError(error).message });
+      settings.warn(text, key);
+      return undefined;
+    }
+  }
+
+  async #takeTurns(): Promise<void> {
+    const { run, instance } = this;
+    step(run, { kind: "time", nowMs: instance.settings.nowMs() });
+    for (let next = takeTurn(run); next; next = takeTurn(run)) {
+      const turn = next;
+      if (turn.kind === "mismatch") instance.turns.mismatch(turn.mismatch);
+      else await this.#turn(() => this.#begin(turn));
+      for (let between; (between = instance.turns.takeBetween());) await this.#turn(await between);
+      for (let thrown = instance.takeError(); thrown && !isOver(run); thrown = instance.takeError()) {
+        const { error, handle } = thrown;
+        if (!handle && isOutcome(error)) instance.settings.log.lines.warn(unawaitedText);
+        await this.#turn(() => (handle ? handle(error) : void this.#fail(error, false)));
+      }
+    }
+  }
+
+  async #turn(begin: () => void): Promise<void> {
+    await this.instance.turns.run(begin);
+    this.instance.warnOfUnused();
+    this.#checkVars();
+  }
+
+  #begin(turn: Exclude<Turn, { kind: "mismatch" }>): void {
+    switch (turn.kind) {
+      case "start":
+        return this.#launch();
+      case "answer":
+        return this.instance.answer(turn.answer);
+      case "cancel":
+        return this.instance.cancel(turn.aborted, turn.error);
+      case "undo":
+        return this.#beginUndo();
+    }
+  }
+
+  #launch(): void {
+    const { run, instance } = this;
+    const { id, process, interceptors } = instance.settings;
+    const p = makeContext(run.main, instance);
+    // A replay shows that an input from code was right, also if the schema has changed. A task checks it in its step.
+    const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !process.task);
+    const schema = mustAccept ? process.accepts : undefined;
+    // A message leaves its input to the object.
+    if (schema === undefined && (!isBuiltIn(process) || process.task)) step(run, { kind: "accepted" });
+    void this.#main(async () => {
+      if (schema) await instance.accept(schema, run.data);
+      const input = inputOf(run.data) as never;
+      const call = { id, name: process.name, input, p, headers: run.headers, isReplay: run.isReplay };
+      return intercept(isBuiltIn(process) ? [] : interceptors, "process", call, () => process.run(p, input));
+    });
+  }
+
+  async #main(code: () => PromiseLike<unknown>): Promise<void> {
+    const { turns, values } = this.instance;
+    try {
+      turns.end(values.stored(await code(), "the result of the run"));
+    } catch (error) {
+      await this.#fail(error, true);
+    }
+  }
+
+  async #fail(thrown: unknown, isMain: boolean): Promise<void> {
+    const { run, instance } = this;
+    const error = readable(thrown);
+    if (instance.settings.findsWayOut) {
+      const isOwn = JSON.stringify(writeThrown(error)).includes(probeText);
+      if (!isOver(run)) this.thrown = { isOwn, causes: causesOf(error) };
+      return void instance.turns.break(bugOf(error));
+    }
+    const isFirst = run.phase.is === "running";
+    if (isFirst && !isOutcome(error)) return void instance.turns.break(bugOf(error));
+    const written = writeThrown(error);
+    step(run, { kind: "threw", isMain, message: written.message, causes: causesOf(error) });
+    if (!isFirst) return;
+    if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginUndo = resolve));
+    await compensate(instance, written);
+  }
+
+  /** The service refuses to store what the code did. */
+  #refuse(error: WrittenError): void {
+    const { onError, turns } = this.instance;
+    if (onError) onError(readError(error));
+    else turns.end({ error: { ...error, maybeDone: true } });
+  }
+
+  /** An object checks its variables itself, and fails only the message. */
+  #checkVars(): void {
+    const { run, turns, values } = this.instance;
+    if (run.isReplay || brokenBy(run) || isBuiltIn(run.origin.process)) return;
+    try {
+      values.checkVars(run.vars);
+    } catch (cause) {
+      turns.break(new SlctError("not_durable", `${(cause as Error).message} (found ${turns.last})`, { cause }));
+    }
+  }
+}

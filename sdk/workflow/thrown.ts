@@ -1,0 +1,69 @@
+/**
+ * What an error of process code means. An outcome ends the process, which stores the operations that it came from, so that a
+ * retry repeats exactly those. A bug pauses the process, so that it continues from its journal when the code is mended.
+ */
+import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
+import type { WrittenError } from "../../runs/format/run.js";
+import { bugReason } from "../../runs/format/pauses.js";
+import { errorOut } from "../../runs/views/summary.js";
+import { traceLines } from "../../runs/format/trace.js";
+import { lineIn, writeThrown } from "../values/frames.js";
+
+/** What the bodies of loops threw, by the Failure that the code around the loop gets. */
+const bugs = new WeakMap<Failure, unknown>();
+
+/**
+ * Errors of `p` with which other code can go on: a newer version knows the process, or catches the value that somebody has sent to a
+ * channel with a schema.
+ */
+const mendable: ReadonlySet<string> = new Set(["unknown_process", "invalid_value"]);
+
+/** Whether `thrown` ends a process: a {@link Failure}, or an error of `p` itself, such as `closed`. */
+export function isOutcome(thrown: unknown): boolean {
+  return thrown instanceof Failure ? !bugs.has(thrown) : thrown instanceof SlctError && !mendable.has(thrown.code);
+}
+
+/** The error that pauses a process whose code has thrown `thrown`: with its line, and the stack below it. */
+export function bugOf(thrown: unknown): SlctError {
+  const cause = thrown instanceof Failure ? (bugs.get(thrown) ?? thrown) : thrown;
+  if (isSlctError(cause, "unknown_process")) return cause;
+  const error = writeThrown(cause);
+  const line = error.frames && lineIn((cause as Error).stack);
+  const name = error.class ?? (cause instanceof Error && !(cause instanceof Failure) ? cause.name : undefined);
+  const message = `${bugReason}${name === undefined ? "" : `${name}: `}${error.message}`;
+  const lines = line === undefined ? [message] : [`${message} (${line})`, ...traceLines(errorOut(error))];
+  return new SlctError("bug", lines.join("\n    "), { cause });
+}
+
+export function writeLoopError(thrown: unknown): WrittenError {
+  return { ...writeThrown(thrown), ...(!isOutcome(thrown) && { bug: true }) };
+}
+
+/** @param thrown what the body threw. Undefined in a replay, which has only what was written */
+export function readLoopError(written: WrittenError, thrown?: unknown): Failure {
+  const failure = readError(written);
+  if (written.bug) bugs.set(failure, thrown ?? failure);
+  return failure;
+}
+
+const origins = new WeakMap<object, readonly string[]>();
+/** The most errors that are followed from one. */
+const errorsMax = 2048;
+
+export function causedBy<E>(error: E, ...ops: readonly string[]): E {
+  if (typeof error === "object" && error !== null && ops.length > 0) origins.set(error, ops);
+  return error;
+}
+
+/** The operations whose errors `thrown` is or wraps: by identity, through `cause` and `errors`, never by their text. */
+export function causesOf(thrown: unknown): readonly string[] {
+  const [errors, ops] = [new Set([thrown]), new Set<string>()];
+  for (const error of errors) {
+    if (typeof error !== "object" || error === null || errors.size > errorsMax) continue;
+    const { cause, errors: parts } = error as { readonly cause?: unknown; readonly errors?: unknown };
+    const own = origins.get(error);
+    if (own) for (const op of own) ops.add(op);
+    else for (const one of [cause, ...(Array.isArray(parts) ? (parts as unknown[]) : [])]) errors.add(one);
+  }
+  return [...ops];
+}

@@ -1,0 +1,274 @@
+/**
+ * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
+ */
+import {
+  deadlineStart,
+  excludeOlderWorkers,
+  freePlace,
+  interruptForCase,
+  isCall,
+  isLateCase,
+  isTake,
+  newScope,
+  placesMax,
+  refusalOf,
+  resultOf,
+  selectsMax,
+  type Open,
+  type Scope,
+} from "../interpreter/for-code.js";
+import { readAs } from "../../runs/format/format.js";
+import { labelOfBodies, onlyReceive } from "../../runs/format/operation.js";
+import type { CaseBody } from "../../protocol/requests.js";
+import type { JournalEntry } from "../../runs/format/run.js";
+import * as cases from "../values/cases.js";
+import type { Case, Cases, Selected } from "../values/cases.js";
+import { nameOf } from "../values/channel.js";
+import { durationMs } from "../values/duration.js";
+import { Failure, readError, SlctError, writeError } from "../values/errors.js";
+import { selectOf, take } from "../values/take.js";
+import { refuseLoser, throwIfLoser } from "./losers.js";
+import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js";
+import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
+import { isOutcome } from "./thrown.js";
+import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
+import { checkTimer } from "./durations.js";
+import { callSite, placeOf, withOrigin } from "./guard.js";
+import type { Instance } from "./instance.js";
+
+export type Waiting = Pick<
+  ProcessContext,
+  "select" | "recv" | "send" | "after" | "at" | "deadline" | "sleep" | "range" | "take" | "free"
+>;
+
+export function waiting(scope: Scope, instance: Instance): Waiting {
+  const select: ProcessContext["select"] = (some, options) => selectIn(scope, instance, some, options);
+  const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) =>
+    awaitable(scope, instance, one, read);
+  const nothing = () => undefined;
+
+  return {
+    select,
+    recv: (chan, options) =>
+      alone(cases.recv(chan, options), (received) => {
+        if (received.ok) return received.value;
+        throw new SlctError("closed", `channel ${nameOf(chan)} is closed`, { details: { Chan: nameOf(chan) } });
+      }),
+    send: (chan, value, options) => {
+      const one: Sending = alone(
+        cases.send(chan, instance.values.plain(value, "what is sent") as typeof value, options),
+        nothing,
+      );
+      instance.unusedSends.set(one, one.label);
+      return one;
+    },
+    take: (...needs) => alone(take(...needs), ({ value }) => value),
+    free: (place) => {
+      instance.turns.admit("p.free");
+      freePlace(instance.run, selectOf(place, "p.free"));
+    },
+    after: (duration) => {
+      let selects = 0;
+      const check = () => {
+        if (++selects !== 2) return;
+        const advice = "It begins again with each select: for one time over several use p.deadline";
+        instance.settings.warn(
+          `p.after(${JSON.stringify(duration)}) is selected twice (${placeOf(callSite())}). ${advice}`,
+        );
+      };
+      return alone({ ...cases.after(duration), check }, nothing);
+    },
+    deadline: (duration) => {
+      checkTimer(instance, duration);
+      return alone(cases.at(deadlineStart(instance.run, scope) + durationMs(duration)), nothing);
+    },
+    at: (time) => alone(cases.at(time), nothing),
+    sleep: async (duration) => void (await select({ slept: cases.after(duration) })),
+    async *range(chan) {
+      for (;;) {
+        const received = await select({ next: cases.recv(chan) });
+        if (!received.ok) return;
+        yield received.value;
+      }
+    },
+  };
+}
+
+/** Lets code await a case without a select. `read` turns the outcome into the value of the `await`. */
+export function awaitable<Outcome, T>(
+  scope: Scope,
+  instance: Instance,
+  one: Case<Outcome>,
+  read: (outcome: Outcome) => T,
+): Case<Outcome> & Awaitable<T> {
+  let promise: Promise<T> | undefined;
+  const made = callSite();
+  const race: Race = { listeners: 0, lost: 0, scope };
+  const onOpen = (open: Open) => {
+    race.open = open;
+    race.op ??= open.op;
+  };
+  const begun = () => {
+    race.listeners += 1;
+    if (promise === undefined && race.lost > 0) excludeOlderWorkers(instance.run);
+    promise ??= withOrigin(made, () => selectIn(race.scope, instance, { only: both }, { onOpen })).then((selected) =>
+      read(selected as Outcome),
+    );
+    return promise;
+  };
+  const both: Case<Outcome> & Awaitable<T> = Object.assign({}, one, {
+    then: (onValue, onError) => begun().then(onValue, onError),
+    catch: (onError) => begun().catch(onError),
+    finally: (onEnd) => begun().finally(onEnd),
+    [afterRace]: () => {
+      if (withdrawAfterRace(race, instance.run)) promise = undefined;
+    },
+  } satisfies Awaitable<T> & Racing);
+  return both;
+}
+
+/** A select that waits again, because the schema has refused a value. Its waits are numbered below its first operation. */
+interface Again {
+  /** When it began. Its timers go on. */
+  readonly sinceMs: number;
+}
+
+export async function selectIn<C extends Cases>(
+  scope: Scope,
+  instance: Instance,
+  some: C,
+  options: { readonly choice?: "random" | "order"; readonly onOpen?: (open: Open) => void } = {},
+  again?: Again,
+): Promise<Selected<C>> {
+  const { run } = instance;
+  const entries = Object.entries(some);
+  const own = entries.filter((entry): entry is [string, Running<unknown>] => isRunning(entry[1]));
+  for (const [, one] of own) throwIfLoser(one);
+  const ended = new Set<string>();
+  const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
+  const bodies = bodiesOf(scope, instance, others, again);
+  let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
+  const entry = await instance.select(scope, { cases: bodies, choice: options.choice }, (open) => {
+    options.onOpen?.(open);
+    for (const [tag, one] of own) {
+      const end = (read: () => Settled<unknown>) => {
+        ended.add(tag);
+        if (isLateCase(run, open, { op: operationOf(one), is: one.label })) return;
+        first ??= { tag, read };
+        // Unless the service has chosen another case.
+        if (interruptForCase(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
+      };
+      const failed = (error: unknown) => end(() => ({ ok: false, error: failureOf(error) }));
+      one.then((value) => end(() => ({ ok: true, value })), failed);
+    }
+  });
+  if (readAs(entry, "wait")) first = undefined;
+  const abortLosers = () => {
+    for (const [tag, one] of own) {
+      if (tag === first?.tag) continue;
+      if (!ended.has(tag)) refuseLoser(one);
+      one["~abort"]();
+    }
+  };
+  const inner = newScope(entry.op, scope.thread, scope);
+  const received = {
+    read: () => cases.readSelected(others, resultOf(entry)),
+    chan: bodies[readAs(entry, "wait")?.case ?? -1]?.Chan,
+  };
+  const declared = screeningOf(others, entry);
+  if (!first && (declared ?? again ?? refusalOf(run, entry.op))) {
+    const verdict = await screened(inner, instance, received);
+    const next = again ? scope : newScope(`${entry.op}.0`, scope.thread, scope);
+    if ("sinceMs" in verdict && declared) endRefused(instance, entry.op, declared);
+    if ("sinceMs" in verdict) return selectIn(next, instance, some, options, again ?? verdict);
+    abortLosers();
+    return verdict.valid;
+  }
+  abortLosers();
+  if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
+  const selected = firstReading(inner, instance, received);
+  return selected instanceof Promise ? recorded(inner, instance, selected, received) : selected;
+}
+
+/** The case that has fired, if it is a declared signal or request. */
+function screeningOf(some: Cases, entry: JournalEntry): Screening | undefined {
+  const fired = Object.values(some)[readAs(entry, "wait")?.case ?? -1];
+  return fired && "onRefusal" in fired ? (fired as Screening) : undefined;
+}
+
+/** @throws SlctError `too_large`, `invalid_value`, `not_durable` */
+function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | undefined): CaseBody[] {
+  const elapsedMs = again ? Math.max(0, instance.run.clockMs - again.sinceMs) : 0;
+  for (const one of again ? [] : Object.values(some)) {
+    instance.unusedSends.delete(one);
+    synchronous(one.check?.(), one.label);
+    checkTimer(instance, one.duration);
+  }
+  const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
+  if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
+  if (isCall(bodies)) return bodies;
+  if (instance.run.places.size >= placesMax && bodies.some(isTake))
+    throw tooMany(`a run holds at most ${placesMax} takes: call p.free for each, also for those of rates`);
+  const { waits, calls } = instance.run.open;
+  if (waits - calls >= waitsMax) throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
+  warnOfOpenReceive(scope, instance, bodies);
+  return bodies;
+}
+
+function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
+  const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === 1 ? [Chan] : [])));
+  if (received.size === 0) return;
+  const isBeside = (open: Open | undefined) =>
+    open?.kind === "select" && open.thread === thread && received.has(onlyReceive(open));
+  if (![...run.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
+  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite())})`;
+  settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
+}
+
+/** What the service takes. Each process has one select for its cancellation. */
+const casesMax = 1024;
+const waitsMax = selectsMax - 1;
+
+function tooMany(message: string): SlctError {
+  return new SlctError("too_large", message);
+}
+
+/** @throws what is no outcome, but a bug */
+function failureOf(error: unknown): Failure {
+  if (!isOutcome(error)) throw error;
+  return error instanceof Failure ? error : readError(writeError(error));
+}
+
+function isRunning(one: Case<unknown>): one is Running<unknown> {
+  return "~abort" in one;
+}
+
+/** The operation of a case that {@link running} has made. */
+function operationOf(one: object): string {
+  return (one as { readonly "~op"?: string })["~op"] ?? "";
+}
+
+/** Makes a case of a step or a thread. */
+export function running<T, P extends PromiseLike<T>>(
+  one: P,
+  { op, is: label }: Pick<Open, "op" | "is">,
+  abort: () => void,
+): P & Running<T> {
+  const refuse = () => {
+    throw new SlctError("bad_request", `${label}: only p.select takes steps and threads`);
+  };
+  return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort, "~op": op });
+}
+
+/** Refuses to send with an asynchronous schema: awaiting it would not be repeated by a replay. */
+export function synchronous<T>(value: T | Promise<T>, label: string): T {
+  if (value instanceof Promise) {
+    value.catch(() => undefined);
+    const advice = "Give only the name of the channel: the receiver applies the schema";
+    throw new SlctError(
+      "not_durable",
+      `${label}: the schema is asynchronous, and a workflow cannot wait for it before it sends. ${advice}`,
+    );
+  }
+  return value;
+}

@@ -1,0 +1,321 @@
+/**
+ * Channels: the record of a channel, its two queues of waiters (Go's waitq of sudogs) and its buffer.
+ *
+ * select.ts decides which waiters meet; this file keeps the lists. A queue is a linked list of records, so that a case
+ * can leave from the middle without a scan. Most waiters are alone in their queue: such a waiter is part of the record
+ * of the channel until a second one comes. Without `make`, `close` or an owner (owner.ts) a channel has a record only while
+ * somebody waits.
+ */
+
+import { invariant } from "../../protocol/frozen/invariant.js";
+import { peekState, type DraftTxn, type OpenState } from "../states/draft.js";
+import { keys } from "../keys.js";
+import { arm, disarm, type TimerTxn } from "../timers/timer.js";
+import type { Chan, ChanId, Meta, Owner, Raw, SoleWaiter, State, ValueCounts, Waiter, WaitQueue } from "../types.js";
+
+type Side = Waiter["side"];
+
+interface Queue {
+  head: string | undefined;
+  tail: string | undefined;
+  count: number;
+  /** The only waiter, if it has no record of its own. */
+  sole: SoleWaiter | undefined;
+}
+
+export interface ChanDraft {
+  readonly id: ChanId;
+  /** The channel had a record before this entry. */
+  readonly stored: boolean;
+  explicit: boolean;
+  buffer: number;
+  first: number;
+  count: number;
+  readonly sendq: Queue;
+  readonly recvq: Queue;
+  closed: Chan["closed"];
+  last: Chan["last"];
+  owners: readonly Owner[];
+  ownedKey: string | undefined;
+  changed: boolean;
+}
+
+/** The part of a transaction (txn.ts) that channels use. */
+export interface ChanTxn extends DraftTxn, TimerTxn {
+  /** Opened channels in the order in which they were opened. */
+  readonly chans: Map<ChanId, ChanDraft>;
+  readonly values: { -readonly [K in keyof ValueCounts]: ValueCounts[K] };
+  removed: number;
+  closed: number;
+}
+
+/** Every name is a channel: without a record, or if its owners are gone, it is empty and has no buffer. */
+export function openChan(txn: ChanTxn, id: ChanId): ChanDraft {
+  const chan = txn.chans.get(id) ?? draftOf(txn, id);
+  if (chan.owners.length > 0 && isAbandoned(chan, (one) => isOwner(txn, id, one))) clearChan(txn, chan);
+  return chan;
+}
+
+function draftOf(txn: ChanTxn, id: ChanId): ChanDraft {
+  const record = txn.get<Chan>(keys.chan(id));
+  const draft: ChanDraft = {
+    id,
+    stored: record !== undefined,
+    explicit: record?.explicit ?? false,
+    buffer: record?.buffer ?? 0,
+    first: record?.first ?? 0,
+    count: record?.count ?? 0,
+    sendq: openQueue(record?.sendq),
+    recvq: openQueue(record?.recvq),
+    closed: record?.closed,
+    last: record?.last,
+    owners: record?.owners ?? [],
+    ownedKey: record?.ownedKey,
+    changed: false,
+  };
+  txn.chans.set(id, draft);
+  return draft;
+}
+
+/** Whether the state is still there, and has the channel. */
+export function isOwner(txn: DraftTxn, chan: ChanId, owner: Owner): boolean {
+  return txn.nowMs < (owner.untilMs ?? Infinity) && standsFor(peekState(txn, owner.state), chan, owner);
+}
+
+/** Whether the state that has the ID of the owner now is that owner, or has inherited the channel from it. */
+function standsFor(state: State | OpenState | undefined, chan: ChanId, { life }: Owner): boolean {
+  if (state?.life === life) return true;
+  return state?.inherits !== undefined && life >= state.inherits.sinceLife && chan.startsWith(state.inherits.prefix);
+}
+
+/** Whether the last owner is gone. A closed channel first wakes those who wait there. */
+function isAbandoned({ owners, closed, sendq, recvq }: Chan | ChanDraft, isThere: (owner: Owner) => boolean): boolean {
+  if (owners === undefined || owners.some(isThere)) return false;
+  return closed === undefined || sendq.count + recvq.count === 0;
+}
+
+/** A stored channel as everybody sees it: without what it had from owners that are gone. */
+export function chanSeen(chan: Chan, get: (key: string) => unknown): Chan | undefined {
+  const { nowMs } = get(keys.meta) as Meta;
+  const isThere = (owner: Owner) =>
+    nowMs < (owner.untilMs ?? Infinity) && standsFor(get(keys.state(owner.state)) as State | undefined, chan.id, owner);
+  if (!isAbandoned(chan, isThere)) return chan;
+  const { id, first, sendq, recvq } = chan;
+  if (sendq.count + recvq.count === 0) return undefined;
+  return { id, explicit: false, buffer: 0, first, count: 0, sendq, recvq };
+}
+
+/** A page ends with the value that reaches this size. */
+const pageBytes = 1024 * 1024;
+
+/** Values in the buffer. The one that is received next has the position 0. */
+export function bufferedIn(
+  { id, first, count }: Chan,
+  { from, max }: { readonly from: number; readonly max: number },
+  get: (key: string) => unknown,
+): readonly (Raw | undefined)[] {
+  const values: (Raw | undefined)[] = [];
+  for (let at = from, bytes = 0; at < Math.min(count, from + max) && bytes < pageBytes; at++) {
+    const { data } = get(keys.value(id, first + at)) as Buffered;
+    values.push(data);
+    bytes += data?.length ?? 0;
+  }
+  return values;
+}
+
+/** Values at `count` positions of a channel, from `first` on. */
+interface ValueRange {
+  readonly chan: ChanId;
+  readonly first: number;
+  readonly count: number;
+}
+
+/** Values that one entry removes from deleted channels. */
+export const removedMax = 500;
+
+/** Deletes what the channel has. Those who wait go on waiting, as at any name. */
+export function clearChan(txn: ChanTxn, chan: ChanDraft): void {
+  removeValues(txn, { chan: chan.id, first: chan.first, count: chan.count });
+  if (chan.ownedKey !== undefined) disarm(txn, chan.ownedKey);
+  if (chan.closed?.deadlineKey !== undefined) disarm(txn, chan.closed.deadlineKey);
+  if (chan.closed?.atMs !== undefined) txn.closed -= 1;
+  const first = chan.first + chan.count;
+  const nothing = { explicit: false, buffer: 0, count: 0, closed: undefined, owners: [], ownedKey: undefined };
+  Object.assign(chan, { ...nothing, first, last: undefined, changed: true } satisfies Partial<ChanDraft>);
+  txn.effects.push({ kind: "chan", type: "chan.deleted", id: chan.id });
+}
+
+/** If there are many, in several entries. */
+export function removeValues(txn: ChanTxn, { chan, first, count }: ValueRange): void {
+  const now = Math.min(count, removedMax - txn.removed);
+  for (let at = 0; at < now; at++) txn.del(keys.value(chan, first + at));
+  txn.removed += now;
+  txn.values.buffered -= now;
+  if (now > 0) txn.values.dropped = (txn.values.dropped ?? 0) + now;
+  if (count > now) arm(txn, txn.nowMs, { kind: "values", chan, first: first + now, count: count - now });
+}
+
+export function queueOf(chan: ChanDraft, side: Side): Queue {
+  return side === "send" ? chan.sendq : chan.recvq;
+}
+
+export function isIdle(chan: ChanDraft): boolean {
+  return chan.count === 0 && chan.sendq.count === 0 && chan.recvq.count === 0;
+}
+
+/** Whether the channel has a record: it was made or closed, it has an owner, or somebody waits there. */
+export function isKnown(chan: ChanDraft): boolean {
+  return chan.explicit || chan.owners.length > 0 || !isIdle(chan);
+}
+
+/** Adds a parked case to the end of its queue. */
+export function enqueue(txn: ChanTxn, key: string, place: Pick<Waiter, "chan" | "side">, waiter: SoleWaiter): void {
+  const chan = openChan(txn, place.chan);
+  const queue = queueOf(chan, place.side);
+  const last = queue.tail;
+  if (last === undefined) {
+    queue.head = key;
+    queue.sole = waiter;
+  } else {
+    const next = Object.assign({}, waiterAt(txn, chan, place.side, last), { next: key });
+    if (queue.sole) txn.create(last, next);
+    else txn.put(last, next);
+    queue.sole = undefined;
+    txn.create(key, Object.assign({}, waiter, place, { prev: last }));
+  }
+  queue.tail = key;
+  queue.count += 1;
+  chan.changed = true;
+}
+
+/** Removes a parked case from its queue. @returns false if it was not there */
+export function unlink(txn: ChanTxn, key: string, place: Pick<Waiter, "chan" | "side">): boolean {
+  const chan = openChan(txn, place.chan);
+  const queue = queueOf(chan, place.side);
+  if (queue.sole) {
+    if (queue.head !== key) return false;
+    queue.head = queue.tail = queue.sole = undefined;
+  } else {
+    const waiter = findWaiter(txn, chan, place.side, key);
+    if (waiter === undefined) return false;
+    const { prev, next } = waiter;
+    if (prev === undefined) queue.head = next;
+    else txn.put(prev, linked(waiterAt(txn, chan, place.side, prev), { next }));
+    if (next === undefined) queue.tail = prev;
+    else txn.put(next, linked(waiterAt(txn, chan, place.side, next), { prev }));
+    txn.del(key);
+  }
+  queue.count -= 1;
+  chan.changed = true;
+  return true;
+}
+
+export function waiterAt(txn: ChanTxn, chan: ChanDraft, side: Side, key: string): Waiter {
+  const waiter = findWaiter(txn, chan, side, key);
+  invariant(waiter !== undefined, `no waiter ${key} in its queue`);
+  return waiter;
+}
+
+function findWaiter(txn: ChanTxn, chan: ChanDraft, side: Side, key: string): Waiter | undefined {
+  const queue = queueOf(chan, side);
+  if (queue.sole) return queue.head === key ? Object.assign({}, queue.sole, { chan: chan.id, side }) : undefined;
+  return queue.count > 0 ? txn.get<Waiter>(key) : undefined;
+}
+
+/** The waiters of a stored channel, the oldest first. */
+export function* waitersIn(chan: Chan, side: Side, get: (key: string) => unknown): Generator<Waiter> {
+  const { head, sole } = side === "send" ? chan.sendq : chan.recvq;
+  if (sole) yield { ...sole, chan: chan.id, side };
+  else
+    for (let key = head; key !== undefined;) {
+      const waiter = get(key) as Waiter;
+      yield waiter;
+      key = waiter.next;
+    }
+}
+
+/** Since when the oldest waiter is there, by log time. */
+export function oldestWaiterMs(txn: ChanTxn, chan: ChanDraft): number | undefined {
+  const heads = (["send", "recv"] as const).flatMap((side) => {
+    const { head } = queueOf(chan, side);
+    return head === undefined ? [] : [waiterAt(txn, chan, side, head).sinceMs];
+  });
+  return heads.length === 0 ? undefined : Math.min(...heads);
+}
+
+/** A value in a buffer. */
+export interface Buffered {
+  readonly data?: Raw;
+  /** Its sender, with the feature `history`. */
+  readonly from?: string;
+  /** When its sender offered it, with the feature `timely`. */
+  readonly atMs?: number;
+}
+
+/** Adds a value to the buffer. The caller has checked that there is room. */
+export function pushValue(
+  txn: ChanTxn,
+  chan: ChanDraft,
+  data: Raw | undefined,
+  sent: Required<Omit<Buffered, "data">>,
+): void {
+  const value = data === undefined ? {} : { data };
+  if (txn.has("history")) Object.assign(value, { from: sent.from });
+  if (txn.has("timely")) Object.assign(value, { atMs: sent.atMs });
+  txn.put(keys.value(chan.id, chan.first + chan.count), value);
+  chan.count += 1;
+  txn.values.buffered += 1;
+  chan.changed = true;
+}
+
+/** The oldest value in the buffer, which must not be empty. */
+export function oldestValue(txn: ChanTxn, chan: ChanDraft): Buffered {
+  const value = txn.get<Buffered>(keys.value(chan.id, chan.first));
+  invariant(value !== undefined, `no value at ${chan.first} of channel ${chan.id}`);
+  return value;
+}
+
+/** Takes the oldest value out of the buffer, which must not be empty. */
+export function shiftValue(txn: ChanTxn, chan: ChanDraft): Buffered {
+  const value = oldestValue(txn, chan);
+  txn.del(keys.value(chan.id, chan.first));
+  chan.first += 1;
+  chan.count -= 1;
+  txn.values.buffered -= 1;
+  chan.changed = true;
+  return value;
+}
+
+/** Writes a changed channel, or deletes its record if it needs none. */
+export function sealChan(txn: ChanTxn, chan: ChanDraft): void {
+  if (!chan.changed) return;
+  if (isKnown(chan)) txn.put(keys.chan(chan.id), chanRecord(chan));
+  else if (chan.stored) txn.del(keys.chan(chan.id));
+}
+
+export function chanRecord(chan: ChanDraft): Chan {
+  const { id, explicit, buffer, first, count, closed, owners, ownedKey } = chan;
+  const record = { id, explicit, buffer, first, count, sendq: sealQueue(chan.sendq), recvq: sealQueue(chan.recvq) };
+  if (chan.last) Object.assign(record, { last: chan.last });
+  if (closed) Object.assign(record, { closed });
+  if (owners.length > 0) Object.assign(record, { owners });
+  return ownedKey === undefined ? record : Object.assign(record, { ownedKey });
+}
+
+function openQueue(queue: WaitQueue | undefined): Queue {
+  const head = queue?.head;
+  return { head, tail: queue?.tail ?? head, count: queue?.count ?? 0, sole: queue?.sole };
+}
+
+function sealQueue({ head, tail, count, sole }: Queue): WaitQueue {
+  if (head === undefined || tail === undefined) return { count };
+  return sole ? { head, count, sole } : { head, tail, count };
+}
+
+/** The waiter with a new link. Absent links are left out: equal records must have equal bytes on all replicas. */
+function linked(waiter: Waiter, link: { prev?: string | undefined; next?: string | undefined }): Waiter {
+  const { prev, next, ...rest } = waiter;
+  const links = { prev, next, ...link };
+  if (links.prev !== undefined) Object.assign(rest, { prev: links.prev });
+  return links.next === undefined ? rest : Object.assign(rest, { next: links.next });
+}

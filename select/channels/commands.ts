@@ -1,0 +1,126 @@
+/**
+ * Commands about channels: make, close, drop. PUT and PATCH make and close channels with the same functions.
+ */
+
+import { present } from "../../protocol/frozen/present.js";
+import { chanRecord, clearChan, isIdle, isKnown, oldestWaiterMs, openChan, queueOf, type ChanDraft } from "./chan.js";
+import { openState } from "../states/draft.js";
+import { ownChan } from "./owner.js";
+import { fillBuffer, releaseWaiters } from "../select.js";
+import { arm, wholeMs } from "../timers/timer.js";
+import type { CloseSpec, MakeSpec } from "../command.js";
+import type { Refusal } from "../outcome.js";
+import type { ChanId, StateId } from "../types.js";
+import type { Txn } from "../txn.js";
+import { accept, done, refuse, type Handled } from "../outcome.js";
+
+export function makeChan(txn: Txn, make: MakeSpec): Handled {
+  const isNew = !openChan(txn, make.chan).explicit;
+  const refusal = applyMake(txn, make);
+  const answer = () => {
+    const chan = openChan(txn, make.chan);
+    const sinceMs = oldestWaiterMs(txn, chan);
+    const made = { kind: "chan", chan: chanRecord(chan), created: isNew } as const;
+    return sinceMs === undefined ? made : { ...made, oldestWaiterMs: sinceMs };
+  };
+  return refusal ?? accept(answer);
+}
+
+export function closeChan(txn: Txn, close: CloseSpec & { readonly keepMs?: number }): Handled {
+  const isNew = !isKnown(openChan(txn, close.chan));
+  const refusal = applyClose(txn, close);
+  if (refusal === undefined && close.keepMs !== undefined) keepFor(txn, openChan(txn, close.chan), close.keepMs);
+  // Nobody waits there any more when the answer is given.
+  const closed = () => ({ ...chanRecord(openChan(txn, close.chan)), sendq: { count: 0 }, recvq: { count: 0 } });
+  return refusal ?? accept(() => ({ kind: "chan", chan: closed(), created: isNew }));
+}
+
+function keepFor(txn: Txn, chan: ChanDraft, keepMs: number): void {
+  const deadlineKey = arm(txn, wholeMs(txn.nowMs + keepMs), { kind: "closed", chan: chan.id });
+  chan.closed = { ...chan.closed, deadlineKey };
+  chan.changed = true;
+}
+
+/** A channel that is still waking its waiters is looked at again after this time. */
+const wakingMs = 1000;
+
+/** The time of a close is over. A channel that has owners stays as long as they do, because they may still read it. */
+export function expireClosed(txn: Txn, id: ChanId): void {
+  const chan = openChan(txn, id);
+  if (chan.closed === undefined) return;
+  if (hasWaiters(chan)) return keepFor(txn, chan, wakingMs);
+  const { value, atMs } = chan.closed;
+  chan.closed = present({ value, atMs });
+  chan.changed = true;
+  if (chan.owners.length === 0) clearChan(txn, chan);
+}
+
+export function dropChan(txn: Txn, id: ChanId): Handled {
+  const chan = openChan(txn, id);
+  // Its owners were gone, so to open it has deleted it.
+  if (chan.stored && chan.changed && !isKnown(chan)) return done;
+  if (!chan.explicit && isIdle(chan)) return refuse("not_found", `there is no channel ${id}`, { Chan: id });
+  if (!isIdle(chan)) return refuse("busy", `channel ${id} has waiters or values`, { Chan: id });
+  clearChan(txn, chan);
+  return done;
+}
+
+export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
+  const owner = txn.has("owners") && make.owner !== undefined ? openState(txn, make.owner) : undefined;
+  // Its first channel gives it a life, which must be written.
+  if (owner && owner.now.life === undefined) owner.quiet = true;
+  return makeBuffer(txn, make) ?? (owner && ownChan(txn, owner, make.chan));
+}
+
+/** To make a channel again with the same buffer changes nothing. */
+function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpec): Refusal | undefined {
+  const chan = openChan(txn, id);
+  if (chan.closed) return refuse("closed", `channel ${id} is closed`, { Chan: id });
+  if (hasWaiters(chan) && !(keepWaiters && txn.has("keepWaiters")))
+    return refuse("exists", `channel ${id} has waiters`, { Chan: id });
+  if (chan.explicit) {
+    if (chan.buffer === buffer) return undefined;
+    return refuse("exists", `channel ${id} has a buffer of ${chan.buffer}`, { Chan: id, Buffer: chan.buffer });
+  }
+  chan.explicit = true;
+  chan.buffer = buffer;
+  chan.changed = true;
+  // Values of an earlier channel of this name may still have to be removed. They have lower positions.
+  if (txn.has("owners")) chan.first = txn.nextSeq();
+  txn.effects.push({ kind: "chan", type: "chan.made", id });
+  if (!fillBuffer(txn, chan)) postpone(txn, id);
+  return undefined;
+}
+
+/**
+ * Resolves all selects that wait there, if there are many in several entries: no other work waits for long. An unknown
+ * name becomes a closed channel, so no close is lost.
+ */
+export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?: StateId): Refusal | undefined {
+  const chan = openChan(txn, id);
+  if (chan.closed) return ifOpen ? undefined : refuse("closed", `channel ${id} is closed already`, { Chan: id });
+  chan.closed = txn.has("closedAt") ? present({ value, atMs: txn.nowMs, by }) : present({ value });
+  if (txn.has("closedAt")) txn.closed += 1;
+  chan.explicit = true;
+  chan.changed = true;
+  txn.effects.push({ kind: "chan", type: "chan.closed", id });
+  if (!releaseWaiters(txn, chan)) postpone(txn, id);
+  return undefined;
+}
+
+/** Resolves the next selects that need not wait any longer. The channel may have been dropped, and be in use again. */
+export function continueWaking(txn: Txn, id: ChanId): void {
+  const chan = openChan(txn, id);
+  const isOver = chan.closed ? releaseWaiters(txn, chan) : fillBuffer(txn, chan);
+  if (!isOver) postpone(txn, id);
+  else txn.effects.push({ kind: "waking", chan: id, over: true });
+}
+
+function postpone(txn: Txn, id: ChanId): void {
+  arm(txn, txn.nowMs, { kind: "wake", chan: id });
+  txn.effects.push({ kind: "waking", chan: id, over: false });
+}
+
+function hasWaiters(chan: ChanDraft): boolean {
+  return queueOf(chan, "send").count + queueOf(chan, "recv").count > 0;
+}

@@ -1,0 +1,166 @@
+/**
+ * Channels that belong to states: a channel goes, with its values, when the last of its owners is deleted or forgotten.
+ *
+ * An owner is one life of a state: a new state with the same ID does not find what the old one had. A state lists only a few
+ * of its channels, which its removal looks at. Each other channel has a deadline, at which it looks for its owners. Until
+ * then its record counts as not there (`openChan`, `chanSeen`).
+ */
+
+import { clearChan, isOwner, openChan, type ChanDraft } from "./chan.js";
+import { peekState, type Draft } from "../states/draft.js";
+import { dueOf } from "../keys.js";
+import { packerOfChan } from "../states/packed.js";
+import { arm, disarm, wholeMs } from "../timers/timer.js";
+import type { Refusal } from "../outcome.js";
+import type { ChanId, Owner, StateId } from "../types.js";
+import type { Txn } from "../txn.js";
+import { refuse } from "../outcome.js";
+
+/** They are part of the record of the channel. */
+const ownersMax = 100;
+
+/** They are part of the record of the state. */
+const listedMax = 4;
+/** Reserved channels are listed up to this number. */
+const packedMax = 8;
+
+/** With a short retention time, channels whose owners live are looked at less and less often, up to once a day. */
+const checkMs = { min: 1000, max: 24 * 3_600_000 };
+
+export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined {
+  const chan = openChan(txn, id);
+  draft.now.life ??= txn.nextSeq();
+  const owner: Owner = { state: draft.id, life: draft.now.life };
+  if (chan.owners.some((one) => isSame(one, owner) && one.untilMs === undefined)) return undefined;
+  // Earlier owners are kept as long as there is room: they tell a new state with their ID what was theirs.
+  const known = chan.owners.filter(
+    (one) => !isSame(one, owner) && !(one.state === draft.id && isInherited(txn, id, one)),
+  );
+  const others = known.length < ownersMax ? known : withRoom(txn, id, known);
+  if (others.length >= ownersMax)
+    return refuse("too_many", `channel ${id} belongs to ${ownersMax} states`, { Chan: id });
+  // A channel that has owners has a deadline already, or a state lists it.
+  if (chan.owners.length === 0 && !list(txn, draft, id)) chan.ownedKey = armCheck(txn, id, checkMs.min);
+  chan.owners = [...others, owner];
+  chan.changed = true;
+  return undefined;
+}
+
+/**
+ * A new state lists channels, because its record is written anyway. To list a later channel costs a write of the state.
+ * That pays for the inboxes and other reserved channels of a run, which it packs at its end.
+ * @returns whether it has listed this one
+ */
+function list(txn: Txn, draft: Draft, chan: ChanId): boolean {
+  const { id, before, now, removed } = draft;
+  const { listed = [] } = now;
+  const canPack = txn.has("packedStates") && chan.startsWith(`${id}/~`) && packerOfChan(chan) === id;
+  if (!txn.has("listedChannels") || removed || (before !== undefined && !canPack)) return false;
+  const rest = chan.slice(id.length);
+  if (canPack && listed.includes(rest)) return true;
+  if (!chan.startsWith(id) || listed.length >= (canPack ? packedMax : listedMax)) return false;
+  now.listed = [...listed, rest];
+  if (before !== undefined) draft.quiet = true;
+  return true;
+}
+
+/** The state is removed. It is done later in the entry, because a state that replaces this one may inherit the channels. */
+export function leaveListed(txn: Txn, { id, now: { listed = [] } }: Draft): void {
+  for (const rest of listed) txn.parts.push(() => checkListed(txn, id + rest));
+}
+
+/** To open a channel without owners deletes it. */
+function checkListed(txn: Txn, id: ChanId): void {
+  const chan = openChan(txn, id);
+  if (chan.owners.length === 0 || chan.ownedKey !== undefined) return;
+  const goneMs = txn.has("packedStates") ? lastRemovalMs(txn, chan) : undefined;
+  if (goneMs === undefined) chan.ownedKey = armCheck(txn, id, checkMs.min);
+  else chan.ownedKey = arm(txn, wholeMs(goneMs + checkMs.min), { kind: "owned", chan: id, afterMs: checkMs.min });
+  chan.changed = true;
+}
+
+/**
+ * When retention removes the last owner of the channel. A parent mostly ends soon after its child, so the result of the child
+ * need not stay for a second retention time.
+ * @returns undefined unless all owners have ended
+ */
+function lastRemovalMs(txn: Txn, { id, owners }: ChanDraft): number | undefined {
+  let lastMs = txn.nowMs;
+  for (const owner of owners.filter((one) => isOwner(txn, id, one))) {
+    const retainKey = peekState(txn, owner.state)?.retainKey;
+    if (retainKey === undefined) return undefined;
+    lastMs = Math.max(lastMs, dueOf(retainKey));
+  }
+  return lastMs;
+}
+
+/** An owner that has ended is forgotten before the new one, so the channel outlives it in any case. */
+function withRoom(txn: Txn, id: ChanId, known: readonly Owner[]): readonly Owner[] {
+  const owners = known.filter((one) => isOwner(txn, id, one));
+  if (owners.length < ownersMax || !txn.has("endedOwners")) return owners;
+  const ended = owners.find(({ state }) => peekState(txn, state)?.selects.length === 0);
+  return owners.filter((one) => one !== ended);
+}
+
+/** Others may still use the channel, so it stays for the retention time, like a state that is done. */
+export function disownChan(txn: Txn, draft: Draft, id: ChanId): void {
+  const chan = openChan(txn, id);
+  const owner = { state: draft.id, life: draft.now.life ?? 0 };
+  if (!chan.owners.some((one) => isSame(one, owner) && one.untilMs === undefined)) return;
+  const untilMs = wholeMs(txn.nowMs + txn.settings.retentionMs);
+  chan.owners = chan.owners.map((one) => (isSame(one, owner) ? { ...one, untilMs } : one));
+  if (chan.ownedKey !== undefined) disarm(txn, chan.ownedKey);
+  chan.ownedKey = armCheck(txn, id, checkMs.min);
+  chan.changed = true;
+}
+
+/** A state begins. If the channel belonged to an earlier one with its ID, it is deleted, though others own it too. */
+export function freeChan(txn: Txn, id: ChanId, state: StateId): void {
+  const chan = openChan(txn, id);
+  const earlier = chan.owners.filter((one) => one.state === state);
+  if (earlier.length > 0 && !earlier.some((one) => isInherited(txn, id, one))) clearChan(txn, chan);
+}
+
+/**
+ * Deletes the channel if it is closed. Selects that the close has not woken yet keep waiting.
+ * Other states remain its owners: a parent still needs the result of a retried child after that child is deleted.
+ */
+export function reopenChan(txn: Txn, id: ChanId, state: StateId): void {
+  const chan = openChan(txn, id);
+  if (!chan.closed) return;
+  const others = chan.owners.filter((one) => one.state !== state && isOwner(txn, id, one));
+  clearChan(txn, chan);
+  setOwners(txn, chan, others);
+}
+
+/** Replaces the owners of a channel. One that had none gets its deadline. */
+export function setOwners(txn: Txn, chan: ChanDraft, owners: readonly Owner[]): void {
+  if (owners.length === 0) return;
+  if (chan.owners.length === 0) chan.ownedKey = armCheck(txn, chan.id, checkMs.min);
+  chan.owners = owners;
+  chan.changed = true;
+}
+
+/** An `owned` deadline of the channel was due, and is deleted. To open a channel without owners has deleted it too. */
+export function checkOwners(
+  txn: Txn,
+  { chan: id, afterMs }: { readonly chan: ChanId; readonly afterMs: number },
+): void {
+  const chan = openChan(txn, id);
+  if (chan.ownedKey === undefined || txn.get(chan.ownedKey) !== undefined) return;
+  chan.ownedKey = armCheck(txn, id, Math.min(2 * afterMs, checkMs.max));
+  chan.changed = true;
+}
+
+function isInherited(txn: Txn, chan: ChanId, owner: Owner): boolean {
+  return peekState(txn, owner.state)?.life !== owner.life && isOwner(txn, chan, owner);
+}
+
+function armCheck(txn: Txn, chan: ChanId, afterMsMin: number): string {
+  const afterMs = Math.max(txn.settings.retentionMs, afterMsMin);
+  return arm(txn, wholeMs(txn.nowMs + afterMs), { kind: "owned", chan, afterMs });
+}
+
+function isSame(one: Owner, other: Owner): boolean {
+  return one.state === other.state && one.life === other.life;
+}

@@ -1,0 +1,16 @@
+/**
+ * A client keeps the place of a take in a state `slct.holder/…`, and deletes it when it frees the place. If the client dies,
+ * the end of the lease pauses that state. Nobody continues it, so retention removes it like a state that has ended.
+ */
+
+import { splitId } from "../../protocol/frozen/names.js";
+import type { State } from "../types.js";
+
+/** It counts only with the feature `expiredHolders`. */
+export function isAbandonedHolder({
+  id,
+  paused,
+  lock,
+}: Pick<State, "id"> & { paused?: unknown; lock?: unknown }): boolean {
+  return paused !== undefined && lock === undefined && splitId(id).id.startsWith("slct.holder/");
+}

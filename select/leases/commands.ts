@@ -1,0 +1,122 @@
+/**
+ * Commands about leases: take one by ID, extend it (heartbeat), give it back, end it after a failed callback.
+ */
+
+import { checkVersion, missing } from "../states/condition.js";
+import { openState, touch, type Draft } from "../states/draft.js";
+import { note } from "../states/history.js";
+import { releaseOffer } from "../limits/offer.js";
+import { revocation } from "../limits/place.js";
+import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
+import { handOutOf } from "../states/settle.js";
+import type { CommandOf } from "../command.js";
+import type { Txn } from "../txn.js";
+import { accept, refuse, type Handled } from "../outcome.js";
+
+export function lockState(txn: Txn, command: CommandOf<"lock">): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  const mismatch = checkVersion(draft.now.version, command.ifVersion);
+  if (mismatch) return mismatch;
+  return command.lock === undefined ? takeById(txn, draft, command) : heartbeat(txn, draft, command);
+}
+
+/** Gives the lease back. Such a hand-out does not count as an attempt. */
+export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  const refusal = checkVersion(draft.now.version, command.ifVersion) ?? checkLock(txn, draft, command.lock);
+  if (refusal) return refusal;
+  abandonLease(txn, draft);
+  note(txn, draft, "released");
+  draft.now.attempt = Math.max(0, draft.now.attempt - 1);
+  if (!releaseOffer(txn, draft, command.delayMs) && draft.now.places)
+    txn.limits.releases.push({ draft, how: (place) => (place.phase === "delivered" ? revocation(place) : undefined) });
+  setDelay(txn, draft, command.delayMs);
+  touch(draft, "state.released");
+  return stateAnswer(draft);
+}
+
+/** Pauses after a receiver has accepted a state and not put it back. */
+const acceptedMs = { first: 1000, max: 300_000 };
+
+export function noteFailure(txn: Txn, draft: Draft, error: string): void {
+  const { now } = draft;
+  note(txn, draft, "error", error);
+  now.lastError = error;
+  if (!txn.has("callbackRetry")) return;
+  now.lastErrorAtMs = txn.nowMs;
+  if (now.callback) now.failingSinceMs ??= txn.nowMs;
+}
+
+/** Whether the state is not handed out again. */
+function isGivenUp(txn: Txn, { now: { attempt, attemptsMax: own, callback, failingSinceMs } }: Draft): boolean {
+  const { attemptsMax, callbackRetryMs } = txn.settings;
+  const clusterMs = own === undefined ? callbackRetryMs : null;
+  const retryMs = callback && txn.has("callbackRetry") ? (callback.retryMs ?? clusterMs) : undefined;
+  if (retryMs == null) return own !== 0 && attempt >= (own ?? attemptsMax);
+  return txn.nowMs - (failingSinceMs ?? txn.nowMs) >= retryMs;
+}
+
+export function failCallback(txn: Txn, command: CommandOf<"callbackFailed">): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  const refusal = checkLock(txn, draft, command.lock);
+  if (refusal) return refusal;
+  abandonLease(txn, draft);
+  noteFailure(txn, draft, command.error);
+  touch(draft, "state.released");
+  if (command.pause) pause(txn, draft, "callback");
+  else if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
+  else setDelay(txn, draft, command.delayMs);
+  return stateAnswer(draft);
+}
+
+/** The deadline of a lease is due. */
+export function expireLease(txn: Txn, { state, token }: { readonly state: string; readonly token: string }): void {
+  const draft = openState(txn, state);
+  const lock = draft?.now.lock;
+  if (!draft || lock?.token !== token || lock.untilMs > txn.nowMs) return;
+  abandonLease(txn, draft);
+  draft.now.expiredLock = token;
+  touch(draft, "state.released");
+  const error = txn.has("leaseError")
+    ? "its worker did not answer before the lease ended"
+    : "no put-back came before the lease ended";
+  if (txn.has("callbackRetry")) noteFailure(txn, draft, error);
+  if (draft.now.paused) return;
+  if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
+  else if (txn.has("callbackRetry") && draft.now.callback) {
+    const { first, max } = acceptedMs;
+    setDelay(txn, draft, Math.min(max, first * 2 ** Math.min(draft.now.attempt - 1, 30)));
+  }
+}
+
+export function stateAnswer(draft: Draft): Handled {
+  return accept(() => ({ kind: "state", id: draft.id, status: draft.now.status, version: draft.now.version }));
+}
+
+function takeById(txn: Txn, draft: Draft, command: CommandOf<"lock">): Handled {
+  if (draft.now.lock) return lockRefusal(draft.now, "missing", "the state is locked by somebody else");
+  if (draft.now.paused && !(command.paused && txn.has("lockPaused")))
+    return refuse("busy", "the state is paused", { Version: draft.now.version });
+  takeLease(txn, draft, command.forMs, txn.worker);
+  storeDetails(draft, command);
+  return accept(() => ({ kind: "handOuts", handOuts: [handOutOf(txn, draft)] }));
+}
+
+/** A heartbeat does not change the version of the state. */
+function heartbeat(txn: Txn, draft: Draft, command: CommandOf<"lock">): Handled {
+  const refusal = checkLock(txn, draft, command.lock);
+  if (refusal) return refusal;
+  extendLease(txn, draft, txn.nowMs + command.forMs);
+  storeDetails(draft, command);
+  draft.quiet = true;
+  const { lock } = draft.now;
+  return accept(() => ({ kind: "lease", token: lock?.token ?? "", untilMs: lock?.untilMs ?? 0 }));
+}
+
+/** The next holder sees the details if the lease ends without a put-back. */
+function storeDetails({ now }: Draft, { details }: CommandOf<"lock">): void {
+  if (now.lock && details) now.lock = { ...now.lock, details };
+}

@@ -1,0 +1,64 @@
+/**
+ * Parks, joins and ends demands: changes their records together with the index in memory (demand.ts).
+ *
+ * The index cannot be undone, so call this only when the entry can no longer be refused.
+ */
+
+import { withdrawSelect } from "../select.js";
+import { openState } from "../states/draft.js";
+import { keys } from "../keys.js";
+import { settleMemory } from "../states/request.js";
+import type { Demand, Ref } from "../types.js";
+import type { Txn } from "../txn.js";
+
+/** If the same entry came twice, the second demand replaces the first. */
+export function parkDemand(txn: Txn, asked: Demand): void {
+  const demand = txn.worker === undefined ? asked : Object.assign({}, asked, { worker: txn.worker });
+  for (const ref of demand.holders) withdrawRef(txn, ref);
+  txn.put(keys.demand(demand.seq), demand);
+  txn.demands.add(demand);
+  txn.parkedSeq = demand.seq;
+}
+
+/** `ref` repeats the request that parked the demand, and waits with it. */
+export function joinDemand(txn: Txn, seq: number, ref: Ref): void {
+  const parked = txn.demands.get(seq);
+  if (!parked || txn.demands.ofRef(ref) === seq) return;
+  withdrawRef(txn, ref);
+  replaceDemand(txn, { ...parked.demand, holders: [...parked.demand.holders, ref] });
+}
+
+export function replaceDemand(txn: Txn, demand: Demand): void {
+  txn.put(keys.demand(demand.seq), demand);
+  txn.demands.replace(demand);
+}
+
+export function endDemand(txn: Txn, seq: number): void {
+  txn.del(keys.demand(seq));
+  txn.demands.remove(seq);
+}
+
+/**
+ * The request of `ref` no longer waits. An unknown ref has its answer already.
+ *
+ * @param waited its time is up, and it answers that nothing came; its repetitions must answer the same
+ */
+export function withdrawRef(txn: Txn, ref: Ref, waited = false): void {
+  const seq = txn.demands.ofRef(ref);
+  const demand = seq === undefined ? undefined : txn.demands.get(seq)?.demand;
+  if (!demand) return;
+  const holders = demand.holders.filter((one) => !sameRef(one, ref));
+  if (holders.length > 0 && !waited) return replaceDemand(txn, { ...demand, holders });
+  if (holders.length > 0) txn.effects.push({ kind: "withdrawn", holders });
+  endDemand(txn, demand.seq);
+  if (demand.requestKey !== undefined) settleMemory(txn, demand.requestKey, undefined);
+  if (demand.kind !== "select") return;
+  const carrier = openState(txn, demand.match);
+  if (!carrier) return;
+  carrier.removed = true;
+  for (const select of carrier.now.selects) withdrawSelect(txn, select);
+}
+
+function sameRef(a: Ref, b: Ref): boolean {
+  return a.seq === b.seq && a.epoch === b.epoch && a.node === b.node;
+}

@@ -1,0 +1,202 @@
+/**
+ * The pending states in memory: finds the next one under any ID prefix in O(log n). That is the oldest of those with
+ * the highest priority.
+ *
+ * They are in a treap that is sorted by ID; each node knows the next state of its subtree. The shape of the treap
+ * depends on a local random generator, but its answers do not. It is rebuilt from the `p` records at the start of a
+ * node. Source: Seidel and Aragon, "Randomized search trees".
+ */
+
+import type { StateId } from "../types.js";
+
+interface QueuedState {
+  readonly id: StateId;
+  readonly seq: number;
+  readonly priority: number;
+}
+
+interface Node {
+  readonly own: QueuedState;
+  readonly weight: number;
+  left: Node | undefined;
+  right: Node | undefined;
+  /** The next state of this subtree. */
+  next: QueuedState;
+}
+
+export class Treap {
+  #root: Node | undefined;
+  #size = 0;
+  #random = 0x9e3779b9;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  add(id: StateId, seq: number, priority = 0): void {
+    const own = { id, seq, priority };
+    const node: Node = { own, weight: this.#draw(), left: undefined, right: undefined, next: own };
+    const [left, right] = split(this.#root, id);
+    this.#root = merge(merge(left, node), right);
+    this.#size += 1;
+  }
+
+  /** In the order of hand-outs. */
+  ids(): StateId[] {
+    const found: QueuedState[] = [];
+    const open = this.#root ? [this.#root] : [];
+    for (let node = open.pop(); node; node = open.pop()) {
+      found.push(node.own);
+      if (node.left) open.push(node.left);
+      if (node.right) open.push(node.right);
+    }
+    return found.sort(compare).map(({ id }) => id);
+  }
+
+  /** @returns whether it was there */
+  remove(id: StateId): boolean {
+    const removed = { found: false };
+    this.#root = without(this.#root, id, removed);
+    if (removed.found) this.#size -= 1;
+    return removed.found;
+  }
+
+  next(prefix: string): StateId | undefined {
+    let node = this.#root;
+    while (node && !node.own.id.startsWith(prefix)) node = node.own.id < prefix ? node.right : node.left;
+    if (!node) return undefined;
+    if (prefix === "") return node.next.id;
+    // All IDs with the prefix follow each other, so everything between a hit and this topmost one is a hit, too.
+    let next = node.own;
+    for (let one = node.left; one;) {
+      const hit = one.own.id.startsWith(prefix);
+      if (hit) next = earlier(earlier(next, one.own), one.right?.next);
+      one = hit ? one.left : one.right;
+    }
+    for (let one = node.right; one;) {
+      const hit = one.own.id.startsWith(prefix);
+      if (hit) next = earlier(earlier(next, one.own), one.left?.next);
+      one = hit ? one.right : one.left;
+    }
+    return next.id;
+  }
+
+  /** The first ID that sorts behind `id`. */
+  after(id: string): string | undefined {
+    let found: string | undefined;
+    for (let node = this.#root; node; node = node.own.id > id ? node.left : node.right)
+      if (node.own.id > id) found = node.own.id;
+    return found;
+  }
+
+  /** The last ID that sorts before `id`. */
+  before(id: string): string | undefined {
+    let found: string | undefined;
+    for (let node = this.#root; node; node = node.own.id < id ? node.right : node.left)
+      if (node.own.id < id) found = node.own.id;
+    return found;
+  }
+
+  /** xorshift32 */
+  #draw(): number {
+    let x = this.#random;
+    x ^= x << 13;
+    x ^= x >>> 17;
+    x ^= x << 5;
+    return (this.#random = x);
+  }
+}
+
+function compare(a: QueuedState, b: QueuedState): number {
+  return b.priority - a.priority || a.seq - b.seq;
+}
+
+function earlier(one: QueuedState, other: QueuedState | undefined): QueuedState {
+  return other !== undefined && compare(other, one) < 0 ? other : one;
+}
+
+/** Computes `next` again after a change of the children. */
+function renew(node: Node): Node {
+  node.next = earlier(earlier(node.own, node.left?.next), node.right?.next);
+  return node;
+}
+
+/** Nodes before `id`, and the others. */
+function split(node: Node | undefined, id: StateId): [Node | undefined, Node | undefined] {
+  if (!node) return [undefined, undefined];
+  if (node.own.id < id) {
+    const [left, right] = split(node.right, id);
+    node.right = left;
+    return [renew(node), right];
+  }
+  const [left, right] = split(node.left, id);
+  node.left = right;
+  return [left, renew(node)];
+}
+
+/** All IDs of `left` come before those of `right`. */
+function merge(left: Node | undefined, right: Node | undefined): Node | undefined {
+  if (!left || !right) return left ?? right;
+  if (left.weight > right.weight) {
+    left.right = merge(left.right, right);
+    return renew(left);
+  }
+  right.left = merge(left, right.left);
+  return renew(right);
+}
+
+function without(node: Node | undefined, id: StateId, removed: { found: boolean }): Node | undefined {
+  if (!node) return undefined;
+  if (node.own.id === id) {
+    removed.found = true;
+    return merge(node.left, node.right);
+  }
+  if (id < node.own.id) node.left = without(node.left, id, removed);
+  else node.right = without(node.right, id, removed);
+  return renew(node);
+}
+
+/** Who gets a state: a client that polls, or a callback dispatcher. */
+export type Taker = "poll" | "callback";
+
+/** The `p` record of a pending state. */
+export interface PendingRecord {
+  readonly id: StateId;
+  readonly taker: Taker;
+  /** Absent: 0. */
+  readonly priority?: number;
+}
+
+export class PendingStates {
+  readonly #polled = new Treap();
+  readonly #called = new Treap();
+
+  get size(): number {
+    return this.#polled.size + this.#called.size;
+  }
+
+  /** States with a callback, in the order of hand-outs. */
+  get called(): readonly StateId[] {
+    return this.#called.ids();
+  }
+
+  add(taker: Taker, id: StateId, seq: number, priority = 0): void {
+    this.#queue(taker).add(id, seq, priority);
+  }
+
+  remove(id: StateId): void {
+    if (!this.#polled.remove(id)) this.#called.remove(id);
+  }
+
+  /** Removes and returns the next state whose ID starts with `prefix`. */
+  take(taker: Taker, prefix: string): StateId | undefined {
+    const queue = this.#queue(taker);
+    const id = queue.next(prefix);
+    if (id !== undefined) queue.remove(id);
+    return id;
+  }
+
+  #queue(taker: Taker): Treap {
+    return taker === "poll" ? this.#polled : this.#called;
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Polls of clients and callback dispatchers: takes the oldest pending states, or parks a demand for them. Also takes
+ * states that a node has chosen itself.
+ *
+ * A poll is never refused, so it may change the index of pending states at once.
+ */
+
+import { dataOf } from "../states/data.js";
+import { openState, touch, type Draft } from "../states/draft.js";
+import { noteFailure } from "./commands.js";
+import { takeLease } from "./lock.js";
+import { parkDemand, withdrawRef } from "./park.js";
+import { grant, handOutOf } from "../states/settle.js";
+import type { CommandOf } from "../command.js";
+import type { Demand, StateId } from "../types.js";
+import type { Txn } from "../txn.js";
+import { accept, done, type Handled } from "../outcome.js";
+
+type PollCommand = CommandOf<"demand">;
+
+/** A poll takes no further state once it has so many bytes of data: every replica holds the whole answer in memory. */
+export const pollBytesMax = 4 * 1024 * 1024;
+
+export function pollStates(txn: Txn, command: PollCommand): Handled {
+  // If the same entry came twice, the second poll replaces the first.
+  withdrawRef(txn, command.ref);
+  const max = command.max >= 1 ? command.max : 1;
+  if (command.for === "caller") return park(txn, command, max);
+  return command.for === "poll" ? pollForClient(txn, command, max) : pollForDispatcher(txn, command, max);
+}
+
+/** The poll of a client ends with the first entry that gives it any state. */
+function pollForClient(txn: Txn, command: PollCommand, max: number): Handled {
+  const drafts = takeOldest(txn, command, max);
+  for (const draft of drafts) takeLease(txn, draft, command.leaseMs, txn.worker);
+  if (drafts.length > 0 || !command.park) {
+    return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => handOutOf(txn, draft)) }));
+  }
+  return park(txn, command, max);
+}
+
+function park(txn: Txn, command: PollCommand, max: number): Handled {
+  parkDemand(txn, demandOf(command, txn.nextSeq(), max));
+  return accept(() => ({ kind: "parked" }));
+}
+
+/** The node has chosen states with a callback. Another one may have taken some of them in the meantime. */
+export function claimStates(txn: Txn, { ids, leaseMs }: CommandOf<"claim">): Handled {
+  const drafts: Draft[] = [];
+  for (let at = 0, bytes = 0; at < ids.length && bytes < pollBytesMax; at++) {
+    const draft = openPending(txn, ids[at] ?? "");
+    if (!draft) continue;
+    takeLease(txn, draft, leaseMs, txn.worker);
+    drafts.push(draft);
+    bytes += dataOf(txn, draft.now)?.length ?? 0;
+  }
+  return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => handOutOf(txn, draft)) }));
+}
+
+/** The states wait because their receiver cannot be reached, and say so. */
+export function holdStates(txn: Txn, { ids, error }: CommandOf<"hold">): Handled {
+  for (const id of ids) {
+    const draft = openPending(txn, id);
+    if (!draft || draft.now.lastError === error) continue;
+    noteFailure(txn, draft, error);
+    touch(draft, "state.changed");
+  }
+  return done;
+}
+
+/** A state with a callback that can be handed out. */
+function openPending(txn: Txn, id: StateId): Draft | undefined {
+  const draft = openState(txn, id);
+  return draft?.now.callback && !draft.now.lock && draft.now.pendingSeq !== undefined ? draft : undefined;
+}
+
+/** A dispatcher gets its states as effects, now and later, until its slots are used up. */
+function pollForDispatcher(txn: Txn, command: PollCommand, max: number): Handled {
+  const drafts = takeOldest(txn, command, max);
+  const slots = command.park ? max : drafts.length;
+  if (slots === 0) return done;
+  const demand = demandOf(command, txn.nextSeq(), slots);
+  parkDemand(txn, demand);
+  for (const draft of drafts) grant(txn, demand.seq, draft);
+  return drafts.length === slots ? done : accept(() => ({ kind: "parked" }));
+}
+
+function takeOldest(txn: Txn, command: PollCommand, max: number): Draft[] {
+  const isPoll = command.for === "poll";
+  const drafts: Draft[] = [];
+  for (let bytes = 0; drafts.length < max && (!txn.has("pollBytes") || bytes < pollBytesMax);) {
+    const id = isPoll ? txn.pending.take("poll", command.prefix) : txn.pending.take("callback", "");
+    const draft = id === undefined ? undefined : openState(txn, id);
+    if (!draft) break;
+    drafts.push(draft);
+    bytes += dataOf(txn, draft.now)?.length ?? 0;
+  }
+  return drafts;
+}
+
+function demandOf(command: PollCommand, seq: number, slots: number): Demand {
+  const match = command.for === "poll" ? command.prefix : "";
+  return { seq, kind: command.for, match, slots, leaseMs: command.leaseMs, holders: [command.ref] };
+}

@@ -1,0 +1,230 @@
+/**
+ * Drafts of states: an entry copies the record of a state, changes the copy, and writes it once, at its end.
+ *
+ * So the version of a state grows by one per entry that touches it, no matter how often.
+ */
+
+import { keys } from "../keys.js";
+import type { EventType } from "../outcome.js";
+import type { Select, State, StateId, Status } from "../types.js";
+
+/** Absent properties are there as `undefined`: all drafts have the same shape, which is faster. */
+type Open<T> = { -readonly [K in keyof Required<T>]: T[K] };
+export type OpenState = Omit<Open<State>, "selects" | "packed"> & { selects: Select[] };
+
+export interface Draft {
+  readonly id: StateId;
+  /** The record before the entry; undefined for a new state. */
+  readonly before: State | undefined;
+  readonly now: OpenState;
+  /** What happened to the state; undefined if its version stays. */
+  event: EventType | undefined;
+  /** The record changed, but not the version: a heartbeat. */
+  quiet: boolean;
+  removed: boolean;
+  woken: boolean;
+  /** It has changed without its holder: it loses its place among the pending states, and requests stop waiting for it. */
+  isForced: boolean;
+  /** The final record, after {@link sealedState}. */
+  record: State | undefined;
+}
+
+/** The part of a transaction (txn.ts) that drafts use. */
+export interface DraftTxn {
+  readonly nowMs: number;
+  /** Opened states in the order in which they were opened. */
+  readonly states: Map<StateId, Draft>;
+  /** States that may have become ready to be handed out, in that order. */
+  readonly woken: Draft[];
+  get<T>(key: string): T | undefined;
+}
+
+export function openState(txn: DraftTxn, id: StateId): Draft | undefined {
+  const known = txn.states.get(id);
+  if (known) return known.removed ? undefined : known;
+  const before = txn.get<State>(keys.state(id));
+  if (before === undefined) return undefined;
+  const now: OpenState = Object.assign(blank(id, before.createdAtMs), before);
+  now.data = before.data;
+  now.selects = [...before.selects];
+  const draft = draftOf(id, before, now);
+  txn.states.set(id, draft);
+  return draft;
+}
+
+/** The caller has checked that no state has this ID. */
+export function newState(txn: DraftTxn, id: StateId): Draft {
+  const draft = draftOf(id, undefined, blank(id, txn.nowMs));
+  txn.states.set(id, draft);
+  return draft;
+}
+
+export function stateExists(txn: DraftTxn, id: StateId): boolean {
+  return peekState(txn, id) !== undefined;
+}
+
+/** The state as it is at this point of the entry, without opening it. */
+export function peekState(txn: DraftTxn, id: StateId): State | OpenState | undefined {
+  const known = txn.states.get(id);
+  if (known) return known.removed ? undefined : known.now;
+  return txn.get<State>(keys.state(id));
+}
+
+/** The event of an entry is the one with most weight: what a client did says more than what followed from it. */
+const weight: Partial<Record<EventType, number>> = {
+  "state.deleted": 5,
+  "state.created": 4,
+  "state.paused": 3,
+  "state.handed_out": 1,
+  "state.resolved": 0,
+};
+const weightOf = (event: EventType) => weight[event] ?? 2;
+
+export function touch(draft: Draft, event: EventType): void {
+  if (draft.event === undefined || weightOf(event) > weightOf(draft.event)) draft.event = event;
+}
+
+/** Call it when the state may have become ready to be handed out: settle.ts looks at it at the end of the entry. */
+export function wake(txn: DraftTxn, draft: Draft): void {
+  if (draft.woken) return;
+  draft.woken = true;
+  txn.woken.push(draft);
+}
+
+export function statusOf(state: Pick<OpenState, "paused" | "lock" | "selects" | "failed">): Status {
+  if (state.paused) return "paused";
+  if (state.lock) return "running";
+  if (state.selects.some((select) => select.result !== undefined)) return "pending";
+  if (state.selects.length > 0) return "waiting";
+  return state.failed ? "failed" : "done";
+}
+
+/** Nothing will happen to the state by itself, except that it is removed. */
+export function isEnded(status: Status): boolean {
+  return status === "done" || status === "failed";
+}
+
+/** Whether this entry deletes an open state, or leaves it without selects and without a lease. A pause makes no difference. */
+export function endsNow({ before, now, removed }: Draft): boolean {
+  const isOver = (state: State | OpenState) => state.selects.length === 0 && state.lock === undefined;
+  return (removed || isOver(now)) && (before === undefined || !isOver(before));
+}
+
+/** Whether the state can be handed out now. */
+export function canHandOut(draft: Draft): boolean {
+  const { now } = draft;
+  if (draft.removed || now.anonymous || now.paused || now.lock || now.delayed) return false;
+  return now.selects.some((select) => select.result !== undefined);
+}
+
+/** The final record. The draft must not change afterwards. */
+export function sealedState(draft: Draft): State {
+  return (draft.record ??= recordOf(draft.now));
+}
+
+function draftOf(id: StateId, before: State | undefined, now: OpenState): Draft {
+  return {
+    id,
+    before,
+    now,
+    event: undefined,
+    quiet: false,
+    removed: false,
+    woken: false,
+    isForced: false,
+    record: undefined,
+  };
+}
+
+function blank(id: StateId, nowMs: number): OpenState {
+  return {
+    id,
+    status: "waiting",
+    version: 0,
+    selects: [],
+    data: null,
+    callback: undefined,
+    vars: undefined,
+    lock: undefined,
+    attempt: 0,
+    attemptsMax: undefined,
+    labels: undefined,
+    priority: undefined,
+    pendingSeq: undefined,
+    paused: undefined,
+    delayed: undefined,
+    expiredLock: undefined,
+    lastDetails: undefined,
+    lastError: undefined,
+    lastErrorAtMs: undefined,
+    failingSinceMs: undefined,
+    createdAtMs: nowMs,
+    updatedAtMs: nowMs,
+    lastPut: undefined,
+    anonymous: undefined,
+    retainKey: undefined,
+    failed: undefined,
+    life: undefined,
+    inherits: undefined,
+    atEnd: undefined,
+    resumeOn: undefined,
+    limit: undefined,
+    places: undefined,
+    offer: undefined,
+    arrival: undefined,
+    hasLeftQueues: undefined,
+    restsEndedSeq: undefined,
+    journal: undefined,
+    history: undefined,
+    listed: undefined,
+    startId: undefined,
+  };
+}
+
+/** Leaves out absent properties: equal states must have equal bytes on all replicas. */
+function recordOf(now: OpenState): State {
+  const { id, status, version, selects, attempt, createdAtMs, updatedAtMs } = now;
+  const state: { -readonly [K in keyof State]: State[K] } = {
+    id,
+    status,
+    version,
+    selects,
+    attempt,
+    createdAtMs,
+    updatedAtMs,
+  };
+  if (now.data !== undefined) state.data = now.data;
+  if (now.callback) state.callback = now.callback;
+  if (now.vars) state.vars = now.vars;
+  if (now.attemptsMax !== undefined) state.attemptsMax = now.attemptsMax;
+  if (now.labels) state.labels = now.labels;
+  if (now.priority) state.priority = now.priority;
+  if (now.lock) state.lock = now.lock;
+  if (now.pendingSeq !== undefined) state.pendingSeq = now.pendingSeq;
+  if (now.paused) state.paused = now.paused;
+  if (now.delayed) state.delayed = now.delayed;
+  if (now.expiredLock !== undefined) state.expiredLock = now.expiredLock;
+  if (now.lastDetails) state.lastDetails = now.lastDetails;
+  if (now.lastError !== undefined) state.lastError = now.lastError;
+  if (now.lastErrorAtMs !== undefined) state.lastErrorAtMs = now.lastErrorAtMs;
+  if (now.failingSinceMs !== undefined) state.failingSinceMs = now.failingSinceMs;
+  if (now.lastPut) state.lastPut = now.lastPut;
+  if (now.anonymous) state.anonymous = now.anonymous;
+  if (now.retainKey !== undefined) state.retainKey = now.retainKey;
+  if (now.failed) state.failed = true;
+  if (now.life !== undefined) state.life = now.life;
+  if (now.journal) state.journal = now.journal;
+  if (now.history) state.history = now.history;
+  if (now.inherits) state.inherits = now.inherits;
+  if (now.atEnd) state.atEnd = now.atEnd;
+  if (now.resumeOn !== undefined) state.resumeOn = now.resumeOn;
+  if (now.limit) state.limit = now.limit;
+  if (now.places) state.places = now.places;
+  if (now.offer) state.offer = now.offer;
+  if (now.arrival !== undefined) state.arrival = now.arrival;
+  if (now.hasLeftQueues) state.hasLeftQueues = true;
+  if (now.restsEndedSeq !== undefined) state.restsEndedSeq = now.restsEndedSeq;
+  if (now.listed) state.listed = now.listed;
+  if (now.startId !== undefined) state.startId = now.startId;
+  return state;
+}

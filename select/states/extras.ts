@@ -1,0 +1,114 @@
+/**
+ * What PUT and PATCH do besides storing the state: make and close channels, register selects, create other states.
+ */
+
+import { applyClose, applyMake } from "../channels/commands.js";
+import { writeData } from "./data.js";
+import { newState, stateExists, touch, type Draft } from "./draft.js";
+import { note } from "./history.js";
+import { checkTake, releaseNamed } from "../limits/place.js";
+import { disownChan, ownChan, reopenChan } from "../channels/owner.js";
+import { checkNew } from "./plan.js";
+import { freeForRun, referTo } from "./reference.js";
+import { register } from "../select.js";
+import type { Extras, SpawnSpec, Traits } from "../command.js";
+import type { Callback, Raw, SelectSpec, SpawnReport, StateId } from "../types.js";
+import type { Txn } from "../txn.js";
+import { refuse } from "../outcome.js";
+
+/** Called after all states of the entry have their final version. */
+export type Reports = () => SpawnReport[];
+
+/** All of it happens later in the entry. @returns what to tell about `Spawn`, if the request has it */
+export function applyExtras(
+  txn: Txn,
+  draft: Draft,
+  { extras, selects }: { extras: Extras; selects: readonly SelectSpec[] },
+): Reports | undefined {
+  const { reopen = [], make = [], close = [], spawn, strict = false } = extras;
+  const { own = [], disown = [] } = txn.has("owners") ? extras : {};
+  releaseNamed(txn, draft, extras);
+  if (extras.rest) txn.limits.rests.push(...extras.rest);
+  for (const one of reopen) txn.parts.push(() => reopenChan(txn, one, draft.id));
+  for (const one of make) txn.parts.push(() => applyMake(txn, one));
+  for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
+  if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeForRun(txn, one, draft.id));
+  for (const one of spawn ?? []) freeForChild(txn, one);
+  for (const one of own) txn.parts.push(() => ownChan(txn, draft, one));
+  const spawning = spawn && new Set(spawn.map(({ id }) => id));
+  for (const select of selects)
+    txn.parts.push(() => checkTake(txn, draft, select) ?? register(txn, draft, select, spawning));
+  const children = spawn?.map((spec) => spawnLater(txn, spec, { parent: draft, strict }));
+  for (const one of disown) txn.parts.push(() => disownChan(txn, draft, one));
+  return children && (() => children.map(reportOf));
+}
+
+/** What a request says about a state that it creates. */
+export interface NewState extends Traits {
+  readonly id: StateId;
+  readonly data?: Raw;
+  readonly vars?: Raw;
+  readonly callback?: Callback;
+}
+
+/** The caller has checked that the ID is free, and registers the selects. */
+export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
+  const { id, data, vars, callback } = spec;
+  const draft = newState(txn, id);
+  if (txn.has("atomicChanges")) draft.now.life = txn.nextSeq();
+  writeTraits(txn, draft, spec);
+  draft.now.vars = vars;
+  draft.now.callback = callback;
+  if (data !== undefined) writeData(txn, draft, data);
+  touch(draft, "state.created");
+  note(txn, draft, "created", null, parent?.id);
+  if (parent) note(txn, parent, "spawned", null, id);
+  return draft;
+}
+
+export function writeTraits(txn: Txn, { now }: Draft, traits: Traits): void {
+  const { attemptsMax, labels, priority, atEnd, resumeOn, limit } = traits;
+  if (attemptsMax !== undefined && txn.has("attemptsMax")) now.attemptsMax = attemptsMax ?? undefined;
+  if (!txn.has("labels")) return;
+  if (labels !== undefined) now.labels = labels ?? undefined;
+  if (priority !== undefined) now.priority = priority ?? undefined;
+  if (atEnd !== undefined) now.atEnd = atEnd ?? undefined;
+  if (resumeOn !== undefined) now.resumeOn = resumeOn ?? undefined;
+  if (limit === undefined || (limit === null && now.limit === undefined)) return;
+  now.limit = limit ?? undefined;
+  txn.limits.changed.push({ limit: now.id });
+}
+
+/** The draft is absent if the state exists already. */
+interface Child {
+  readonly id: StateId;
+  draft: Draft | undefined;
+}
+
+/** Before selects of this entry wait there. */
+function freeForChild(txn: Txn, { id, own = [] }: SpawnSpec): void {
+  if (!txn.has("owners")) return;
+  for (const one of own) txn.parts.push(() => (stateExists(txn, id) ? undefined : freeForRun(txn, one, id)));
+}
+
+function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Draft; strict: boolean }): Child {
+  const child: Child = { id: spec.id, draft: undefined };
+  txn.parts.push(() => {
+    const refusal = checkNew(spec.selects, txn.settings.selectsMax);
+    if (refusal) return refusal;
+    if (!stateExists(txn, spec.id)) child.draft = createState(txn, spec, parent);
+    else if (strict) return refuse("exists", `state ${spec.id} exists`, { ID: spec.id });
+    return undefined;
+  });
+  for (const one of (txn.has("owners") && spec.own) || []) {
+    txn.parts.push(() => child.draft && (ownChan(txn, child.draft, one) ?? ownChan(txn, parent, one)));
+  }
+  if (spec.isAwaited) txn.parts.push(() => referTo(txn, parent, spec.id));
+  for (const select of spec.selects)
+    txn.parts.push(() => child.draft && (checkTake(txn, child.draft, select) ?? register(txn, child.draft, select)));
+  return child;
+}
+
+function reportOf({ id, draft }: Child): SpawnReport {
+  return draft ? { id, status: draft.now.status, version: draft.now.version } : { id, code: "exists" };
+}

@@ -1,0 +1,236 @@
+/**
+ * PUT and PATCH of a state: put it back under its lock, or change it without. start.ts has the PUT without a lock.
+ */
+
+import { applyClose } from "../channels/commands.js";
+import { abandonLease, clearDelay, checkLock, dropLease, renewLease, resume } from "../leases/lock.js";
+import { checkCondition, checkVersion, missing } from "./condition.js";
+import { nestData, writeData } from "./data.js";
+import { openState, touch, wake, type Draft } from "./draft.js";
+import { note } from "./history.js";
+import { checkJournal, writeJournal } from "./journal.js";
+import { confirmPlaces } from "../limits/place.js";
+import { applyExtras, writeTraits, type Reports } from "./extras.js";
+import { planForced, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
+import { withdrawSelects } from "../select.js";
+import { handOutOf } from "./settle.js";
+import { startState } from "./start.js";
+import type { PatchCommand, PutCommand } from "../command.js";
+import type { Answer, Refusal } from "../outcome.js";
+import type { PutAnswer } from "../types.js";
+import type { Txn } from "../txn.js";
+import { accept, type Handled } from "../outcome.js";
+
+type PutBack = PutCommand | PatchCommand;
+
+export function putState(txn: Txn, command: PutCommand): Handled {
+  const draft = openState(txn, command.id);
+  if (command.lock === undefined) {
+    const started = checkConditions(draft, command) ?? startState(txn, command, draft);
+    return started.ok ? finish(txn, started.draft, { command, ...started }) : started;
+  }
+  if (!draft) return missing(command);
+  return repeat(txn, draft, command) ?? putBack(txn, draft, command);
+}
+
+export function patchState(txn: Txn, command: PatchCommand): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  if (txn.has("callbackCorrection") && isCorrection(draft, command)) return correct(txn, draft, command);
+  if (isConditionalClose(command)) return closeIf(txn, draft, command);
+  return repeat(txn, draft, command) ?? putBack(txn, draft, command);
+}
+
+/** The callback of a paused state that nobody holds can be changed without a lock, and nothing else with it. */
+function isCorrection({ now }: Draft, command: PatchCommand): boolean {
+  if (command.callback === undefined || !now.paused || now.lock) return false;
+  return Object.keys(command).every((member) => correctionMembers.has(member));
+}
+
+const correctionMembers = new Set(["kind", "id", "digest", "callback", "ifVersion", "requestId", "wait"]);
+
+function correct(txn: Txn, draft: Draft, command: PatchCommand): Handled {
+  const mismatch = checkVersion(draft.now.version, command.ifVersion);
+  if (mismatch) return mismatch;
+  draft.now.callback = command.callback ?? undefined;
+  touch(draft, "state.changed");
+  note(txn, draft, "changed");
+  return finish(txn, draft, { command, reports: undefined, created: false });
+}
+
+/** A PATCH that has only `If` and `Close` leaves the state as it is, so it needs no lock. */
+function isConditionalClose(command: PatchCommand): boolean {
+  return command.if !== undefined && Object.keys(command).every((member) => closeMembers.has(member));
+}
+
+const closeMembers = new Set(["kind", "id", "digest", "if", "close", "ifVersion", "requestId"]);
+
+function closeIf(txn: Txn, draft: Draft, command: PatchCommand): Handled {
+  const mismatch = checkConditions(draft, command);
+  if (mismatch) return mismatch;
+  for (const one of command.close ?? []) txn.parts.push(() => applyClose(txn, one));
+  return finish(txn, draft, { command, reports: undefined, created: false });
+}
+
+function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
+  const journal = txn.has("journal") ? command.journal : undefined;
+  const isForced = command.kind === "patch" && command.force === true;
+  const isAmended = command.kind === "patch" && command.amend === true;
+  const refusal =
+    checkConditions(draft, command) ??
+    (isForced || isAmended ? undefined : checkLock(txn, draft, command.lock)) ??
+    (journal && checkJournal(draft.now.journal?.length ?? 0, journal));
+  if (refusal) return refusal;
+  const plan = planOf(txn, draft, command);
+  if (!plan.ok) return plan;
+  const { selectsMax } = txn.settings;
+  if (plan.added.length > 0 && plan.kept.length + plan.added.length > selectsMax) return tooMany(selectsMax);
+  const unstored = store(txn, draft, command);
+  if (unstored) return unstored;
+  if (journal) writeJournal(txn, draft, journal);
+  draft.now.selects = [...plan.kept];
+  withdrawSelects(txn, plan.cancelled);
+  if (isAmended) amend(txn, draft, command);
+  else {
+    endTurn(txn, draft, command.hold ?? false);
+    if (isForced) takeOver(txn, draft);
+    else confirmPlaces(txn, draft);
+    if (!command.hold) noteEnd(txn, draft, command);
+  }
+  const reports = applyExtras(txn, draft, { extras: command, selects: plan.added });
+  return finish(txn, draft, { command, reports, created: false });
+}
+
+function checkConditions(draft: Draft | undefined, command: PutBack): Refusal | undefined {
+  return checkVersion(draft?.now.version ?? 0, command.ifVersion) ?? checkCondition(draft?.now, command.if);
+}
+
+function planOf(txn: Txn, { now }: Draft, command: PutBack): Plan | Refusal {
+  const held: Held = {
+    selects: now.selects,
+    delivered: now.lock?.delivered ?? [],
+    hold: command.hold ?? false,
+    cancel: [...(command.cancel ?? []), ...(command.replace ?? [])],
+    replace: command.replace ?? [],
+    nowMs: txn.nowMs,
+  };
+  if (command.kind === "put") return planPut(command.selects, held);
+  if (command.amend) return planPatch(command.add ?? [], { ...held, delivered: [] });
+  return command.force ? planForced(command.add ?? [], held) : planPatch(command.add ?? [], held);
+}
+
+/** What a forced change does besides a put-back. */
+function takeOver(txn: Txn, draft: Draft): void {
+  if (draft.now.paused) resume(txn, draft);
+  draft.isForced = true;
+  wake(txn, draft);
+}
+
+/** The holder would overwrite new data, so it loses its lease. The next one gets the same results, and its details. */
+function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: PutBack): void {
+  touch(draft, "state.changed");
+  if (draft.now.paused) resume(txn, draft);
+  else note(txn, draft, "changed");
+  // The place among the pending states depends on the callback and the priority.
+  if ([data, journal, callback, priority].every((field) => field === undefined)) return;
+  if (draft.now.lock) confirmPlaces(txn, draft);
+  abandonLease(txn, draft);
+  clearDelay(txn, draft);
+  takeOver(txn, draft);
+}
+
+/** PUT replaces everything but the traits. PATCH replaces what it names; `null` removes it. */
+function store(txn: Txn, draft: Draft, command: PutBack): Refusal | undefined {
+  const { now } = draft;
+  const whole = command.kind === "put";
+  if (!whole && command.nest !== undefined && command.data) {
+    const refusal = nestData(txn, draft, command.data, command.nest);
+    if (refusal) return refusal;
+  } else if (whole || command.data !== undefined) writeData(txn, draft, command.data ?? undefined);
+  if (whole || command.vars !== undefined) now.vars = command.vars ?? undefined;
+  if (whole || command.callback !== undefined) now.callback = command.callback ?? undefined;
+  writeTraits(txn, draft, command);
+  return undefined;
+}
+
+function endTurn(txn: Txn, draft: Draft, hold: boolean): void {
+  const { now } = draft;
+  touch(draft, hold ? "state.changed" : "state.put_back");
+  note(txn, draft, hold ? "changed" : "put_back");
+  if (hold && now.lock) return renewLease(txn, draft);
+  dropLease(txn, draft);
+  clearDelay(txn, draft);
+  now.attempt = 0;
+  now.lastDetails = undefined;
+  now.lastError = undefined;
+  now.lastErrorAtMs = undefined;
+  now.failingSinceMs = undefined;
+}
+
+/** Each put-back decides again how the state ends, if it has no selects then. */
+function noteEnd(txn: Txn, { now }: Draft, { failed }: PutBack): void {
+  now.failed = txn.has("failed") && failed === true ? true : undefined;
+}
+
+interface Finish {
+  readonly command: PutBack;
+  readonly reports: Reports | undefined;
+  readonly created: boolean;
+}
+
+function finish(txn: Txn, draft: Draft, { command, reports, created }: Finish): Handled {
+  startWait(txn, draft, command);
+  return accept(() => {
+    const { now } = draft;
+    const put: { -readonly [K in keyof PutAnswer]: PutAnswer[K] } = {
+      kind: "put",
+      created,
+      id: draft.id,
+      status: now.status,
+      version: now.version,
+      createdAtMs: now.createdAtMs,
+      updatedAtMs: now.updatedAtMs,
+    };
+    if (command.hold && now.lock) {
+      put.lease = { token: now.lock.token, untilMs: now.lock.untilMs, attempt: now.attempt };
+    }
+    if (now.life !== undefined && txn.has("atomicChanges")) put.life = now.life;
+    if (now.journal) put.journalLength = now.journal.length;
+    if (reports) put.spawned = reports();
+    if (command.lock !== undefined) now.lastPut = { lock: command.lock, digest: digestOf(command), answer: put };
+    return waited(txn, put);
+  });
+}
+
+/**
+ * A repetition of the last accepted put-back gets the same answer, even if the state has changed since. With `?wait` it
+ * waits again. If the sender still has the lock, because it was a checkpoint, the lease is extended.
+ */
+function repeat(txn: Txn, draft: Draft, command: PutBack): Handled | undefined {
+  const { lastPut } = draft.now;
+  if (lastPut === undefined || lastPut.lock !== command.lock || lastPut.digest !== digestOf(command)) return undefined;
+  if (checkLock(txn, draft, command.lock) === undefined) {
+    renewLease(txn, draft);
+    draft.quiet = true;
+  }
+  startWait(txn, draft, command);
+  return { ok: true, answer: () => waited(txn, lastPut.answer), repeated: true };
+}
+
+/** PUT and PATCH with the same body are different requests. */
+function digestOf({ kind, digest }: PutBack): string {
+  return `${kind} ${digest}`;
+}
+
+/** A state with a callback is handed out to the callback only, so nobody can wait for it. */
+function startWait(txn: Txn, draft: Draft, command: PutBack): void {
+  const again = command.kind === "put" && txn.has("claims") ? command.again : undefined;
+  const wait = draft.now.callback ? again : command.wait;
+  if (wait) txn.ownWait = { draft, wait, handedOut: false };
+}
+
+function waited(txn: Txn, put: PutAnswer): Answer {
+  if (!txn.ownWait) return put;
+  if (!txn.ownWait.handedOut) return { kind: "parked", put };
+  return { kind: "handOuts", handOuts: [handOutOf(txn, txn.ownWait.draft)], put };
+}

@@ -1,0 +1,73 @@
+/**
+ * Request-Id: a repeated request gets the answer of the first one, or waits together with it.
+ *
+ * An answer is remembered per route, target and ID, even if the state is deleted. A refusal is not remembered: the
+ * repetition is a new attempt.
+ */
+
+import { keys } from "../keys.js";
+import { arm, wholeMs } from "../timers/timer.js";
+import type { Command } from "../command.js";
+import type { Answer, Remembered } from "../outcome.js";
+import type { Ref } from "../types.js";
+import type { Txn } from "../txn.js";
+import { refuse, type Handled } from "../outcome.js";
+
+/** Key of the remembered answer; undefined without a Request-Id. */
+export function requestKeyOf(command: Command): string | undefined {
+  if (!("requestId" in command) || command.requestId === undefined) return undefined;
+  if (command.kind === "select") return keys.request(command.route, "", command.requestId);
+  return keys.request(command.kind, "id" in command ? command.id : command.chan, command.requestId);
+}
+
+/**
+ * @param join adds the repetition to the demand with which the first request waits
+ * @returns what the repetition gets; undefined if this is the first request
+ */
+export function recall(
+  txn: Txn,
+  { command, join }: { command: Command; join: (demand: number, ref: Ref) => void },
+): Handled | undefined {
+  const memory = txn.requestKey === undefined ? undefined : txn.get<Remembered>(txn.requestKey);
+  if (memory === undefined) return undefined;
+  const { answer, waiting } = memory;
+  const wait = "wait" in command ? command.wait : undefined;
+  if (waiting !== undefined && wait !== undefined) {
+    join(waiting.demand, wait.ref);
+    return repeated(answer?.kind === "put" ? { kind: "parked", put: answer } : { kind: "parked" });
+  }
+  return answer === undefined ? refuse("not_ready", "the first request still waits") : repeated(answer);
+}
+
+/** Remembers the answer of the entry. If the request waits, {@link settleMemory} adds the final answer later. */
+export function remember(txn: Txn, answer: Answer): void {
+  if (txn.requestKey === undefined) return;
+  if (answer.kind !== "parked" || txn.parkedSeq === undefined) return keep(txn, txn.requestKey, answer);
+  const waiting = { demand: txn.parkedSeq };
+  if (!answer.put) return txn.put(txn.requestKey, { waiting });
+  keep(txn, txn.requestKey, answer.put);
+  txn.put(txn.requestKey, { answer: answer.put, waiting });
+}
+
+/**
+ * A remembered request no longer waits. Without `final` it got nothing: a plain request is forgotten, a PUT keeps the
+ * answer that it had.
+ */
+export function settleMemory(txn: Txn, key: string, final: ((put: Answer | undefined) => Answer) | undefined): void {
+  const memory = txn.get<Remembered>(key);
+  if (memory?.waiting === undefined) return;
+  const answer = final ? final(memory.answer) : memory.answer;
+  if (answer === undefined) txn.del(key);
+  else if (memory.answer === undefined) keep(txn, key, answer);
+  else txn.put(key, { answer });
+}
+
+function keep(txn: Txn, key: string, answer: Answer): void {
+  const deadlineKey = arm(txn, wholeMs(txn.nowMs + txn.settings.requestMemoryMs), { kind: "request", key });
+  const canBePacked = answer.kind === "put" && answer.created && txn.has("packedStates");
+  txn.put(key, canBePacked ? { answer, deadlineKey } : { answer });
+}
+
+function repeated(answer: Answer): Handled {
+  return { ok: true, answer: () => answer, repeated: true };
+}

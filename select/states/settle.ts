@@ -1,0 +1,170 @@
+/**
+ * The end of an accepted entry, in two steps that cannot fail.
+ *
+ * To settle gives states that became pending to parked demands, and sets the status and version of every changed state.
+ * Then machine.ts composes the answer. To seal writes the records and collects the effects.
+ */
+
+import { isAbandonedHolder } from "../leases/abandoned.js";
+import { dataOf } from "./data.js";
+import { owes } from "./debt.js";
+import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
+import { resumeIfDue } from "./end.js";
+import { note } from "./history.js";
+import { firstVersionWith } from "../earlier/gates/version.js";
+import { keys } from "../keys.js";
+import { takeLease } from "../leases/lock.js";
+import { endDemand, parkDemand, replaceDemand } from "../leases/park.js";
+import { settleMemory } from "./request.js";
+import { arm, disarm, wholeMs } from "../timers/timer.js";
+import type { Answer, HandOut } from "../outcome.js";
+import type { PendingRecord } from "../leases/pending.js";
+import type { OwnWait, Txn } from "../txn.js";
+
+/** Of the states that one entry wakes, parked demands get those with the highest priority. */
+export function byPriority(a: Draft, b: Draft): number {
+  return (b.now.priority ?? 0) - (a.now.priority ?? 0);
+}
+
+/** The state may have become ready to be handed out. */
+export function settleWoken(txn: Txn, draft: Draft): void {
+  if (draft.isForced) startAfresh(txn, draft);
+  resumeIfDue(txn, draft);
+  if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canHandOut(draft)) place(txn, draft);
+}
+
+/** The last holder no longer knows the state, so its wait ends without it. The priority or the callback may be new. */
+function startAfresh(txn: Txn, draft: Draft): void {
+  leavePending(txn, draft);
+  for (const seq of txn.demands.onState(draft.id)) {
+    const parked = txn.demands.get(seq);
+    if (parked) txn.demands.dequeue(parked);
+    txn.grants.set(seq, []);
+  }
+}
+
+function leavePending(txn: Txn, { id, now }: Draft): void {
+  if (now.pendingSeq === undefined) return;
+  txn.del(keys.pending(now.pendingSeq));
+  txn.pending.remove(id);
+  now.pendingSeq = undefined;
+}
+
+/** Gives the state to a parked demand. Its effect follows in {@link sealGrant}. */
+export function grant(txn: Txn, seq: number, draft: Draft): void {
+  const parked = txn.demands.get(seq);
+  if (!parked) return;
+  takeLease(txn, draft, parked.demand.leaseMs, parked.demand.worker);
+  const drafts = txn.grants.get(seq);
+  if (drafts) drafts.push(draft);
+  else txn.grants.set(seq, [draft]);
+  parked.left -= 1;
+  if (parked.left <= 0) txn.demands.dequeue(parked);
+}
+
+export function handOutOf(txn: Txn, draft: Draft): HandOut {
+  const state = sealedState(draft);
+  const data = dataOf(txn, state);
+  return data === undefined ? { state } : { state, data };
+}
+
+/** Gives a state that became pending to the oldest demand that takes it, else adds it to the pending states. */
+function place(txn: Txn, draft: Draft): void {
+  const demand = txn.demands.match(draft.now, txn.has("ownWaitFirst"));
+  if (demand) return grant(txn, demand.demand.seq, draft);
+  const seq = txn.nextSeq();
+  draft.now.pendingSeq = seq;
+  const taker = draft.now.callback ? "callback" : "poll";
+  const { priority } = draft.now;
+  const record: PendingRecord = priority ? { id: draft.id, taker, priority } : { id: draft.id, taker };
+  txn.create(keys.pending(seq), record);
+  txn.pending.add(taker, draft.id, seq, priority);
+}
+
+/** If the entry of a `PUT ?wait` makes the state pending, the request gets it before all parked demands. */
+export function serveOwnWait(txn: Txn, own: OwnWait): void {
+  const { draft, wait } = own;
+  if (canHandOut(draft)) {
+    takeLease(txn, draft, wait.leaseMs, txn.worker);
+    own.handedOut = true;
+    return;
+  }
+  // Without selects there is nothing to wait for.
+  if (wait.ref === undefined || isEnded(statusOf(draft.now))) {
+    txn.ownWait = undefined;
+    return;
+  }
+  const demand = { seq: txn.nextSeq(), kind: "state", match: draft.id, slots: 1, leaseMs: wait.leaseMs } as const;
+  const { requestKey } = txn;
+  parkDemand(txn, Object.assign(demand, { holders: [wait.ref] }, requestKey === undefined ? {} : { requestKey }));
+}
+
+export function settleState(txn: Txn, draft: Draft): void {
+  const { now, before } = draft;
+  if (draft.event === undefined || now.anonymous) return;
+  if (now.pendingSeq !== undefined && !canHandOut(draft)) leavePending(txn, draft);
+  if (draft.removed) return;
+  now.status = statusOf(now);
+  now.version = before ? before.version + 1 : firstVersionWith(now.places);
+  now.updatedAtMs = txn.nowMs;
+  if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
+  const isOver = isEnded(now.status) || (isAbandonedHolder(now) && txn.has("expiredHolders"));
+  if (isOver && now.limit === undefined && !owes(txn, draft)) {
+    now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
+  } else if (now.retainKey !== undefined) {
+    disarm(txn, now.retainKey);
+    now.retainKey = undefined;
+  }
+}
+
+export function sealState(txn: Txn, draft: Draft): void {
+  const { id, event } = draft;
+  if (draft.now.anonymous) sealAnonymous(txn, draft, draft.now.anonymous.demand);
+  else if (draft.removed) {
+    txn.del(keys.state(id));
+    txn.count(draft.before?.status, undefined);
+    txn.effects.push({ kind: "state", type: "state.deleted", id });
+  } else if (event !== undefined) {
+    const state = sealedState(draft);
+    txn.put(keys.state(id), state);
+    txn.count(draft.before?.status, state.status);
+    txn.effects.push({ kind: "state", type: event, id, state });
+  } else if (draft.quiet) {
+    txn.put(keys.state(id), sealedState(draft));
+  }
+}
+
+/** The hidden state of a plain request exists only while its select waits. */
+function sealAnonymous(txn: Txn, draft: Draft, demandSeq: number): void {
+  const result = draft.now.selects[0]?.result;
+  if (!draft.removed && !result) {
+    if (!draft.before) txn.put(keys.state(draft.id), sealedState(draft));
+    return;
+  }
+  if (!draft.before) return;
+  txn.del(keys.state(draft.id));
+  const demand = txn.demands.get(demandSeq)?.demand;
+  if (!result || !demand) return;
+  endDemand(txn, demandSeq);
+  if (demand.requestKey !== undefined) settleMemory(txn, demand.requestKey, () => ({ kind: "result", result }));
+  txn.effects.push({ kind: "answered", holders: demand.holders, result });
+}
+
+export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void {
+  const parked = txn.demands.get(seq);
+  if (!parked) return;
+  const handOuts = drafts.map((draft) => handOutOf(txn, draft));
+  const demand = { ...parked.demand, slots: parked.left };
+  if (demand.kind === "callback" && demand.slots > 0) replaceDemand(txn, demand);
+  else endDemand(txn, seq);
+  if (demand.requestKey !== undefined) {
+    settleMemory(txn, demand.requestKey, (put) => servedAnswer(put, handOuts));
+  }
+  txn.effects.push({ kind: "granted", demand, handOuts });
+}
+
+/** Without hand-outs the state was deleted or changed by force: the PUT keeps its answer. */
+function servedAnswer(put: Answer | undefined, handOuts: readonly HandOut[]): Answer {
+  if (put?.kind !== "put") return { kind: "handOuts", handOuts };
+  return handOuts.length === 0 ? put : { kind: "handOuts", handOuts, put };
+}

@@ -1,0 +1,95 @@
+/**
+ * A PUT without a lock: it creates a state, replaces one that has ended, or sends a value to one that is open.
+ */
+
+import { resultChannel } from "../../protocol/frozen/names.js";
+import { sendAtOnce } from "./anonymous.js";
+import { openChan } from "../channels/chan.js";
+import { applyMake } from "../channels/commands.js";
+import { checkDebt } from "./debt.js";
+import { isEnded, type Draft } from "./draft.js";
+import { applyExtras, createState, type Reports } from "./extras.js";
+import { checkJournal, writeJournal } from "./journal.js";
+import { lockRefusal } from "../leases/lock.js";
+import { checkNew } from "./plan.js";
+import { releaseReceivers } from "../select.js";
+import { sealState } from "./settle.js";
+import { removeState } from "./state.js";
+import type { PutCommand, SendSpec } from "../command.js";
+import type { Txn } from "../txn.js";
+import type { Inheritance } from "../types.js";
+import { refuse, type Refusal } from "../outcome.js";
+
+export interface Started {
+  readonly ok: true;
+  readonly draft: Draft;
+  readonly reports: Reports | undefined;
+  readonly created: boolean;
+}
+
+/** @param found the state that has the ID now */
+export function startState(txn: Txn, command: PutCommand, found: Draft | undefined): Started | Refusal {
+  const { send } = command;
+  const started = found === undefined ? create(txn, command) : useId(txn, command, found);
+  if (started.ok && send) txn.parts.push(() => deliver(txn, started.draft, send));
+  return started;
+}
+
+function useId(txn: Txn, command: PutCommand, found: Draft): Started | Refusal {
+  const { status, version } = found.now;
+  if (isEnded(status) && command.ifEnded === "replace") return replace(txn, command, found);
+  if (command.send === undefined) return lockRefusal(found.now, "exists", "the state exists");
+  if (isEnded(status)) return refuse("ended", `the state is ${status}`, { Version: version });
+  // A state can announce its end while a lease, a pause or a last result keeps it open. It would never read the value.
+  const notice = command.atEnd?.[0]?.chan;
+  if (notice !== undefined && openChan(txn, notice).closed)
+    return refuse("ended", `channel ${notice} is closed`, { Version: version });
+  return { ok: true, draft: found, reports: undefined, created: false };
+}
+
+function create(txn: Txn, command: PutCommand): Started | Refusal {
+  const malformed = checkNew(command.selects, txn.settings.selectsMax);
+  if (malformed) return malformed;
+  const [unknown] = command.cancel ?? [];
+  if (unknown !== undefined) return refuse("bad_request", `select ${unknown} is cancelled but unknown`);
+  if (command.hold) return refuse("bad_request", "a state that is created has no lock to hold");
+  const journal = txn.has("journal") ? command.journal : undefined;
+  const refusal = journal && checkJournal(0, journal);
+  if (refusal) return refusal;
+  const draft = createState(txn, command);
+  if (txn.has("packedStates")) draft.now.startId = command.requestId;
+  if (txn.has("failed") && command.failed === true) draft.now.failed = true;
+  if (journal) writeJournal(txn, draft, journal);
+  const reports = applyExtras(txn, draft, { extras: command, selects: command.selects });
+  return { ok: true, draft, reports, created: true };
+}
+
+/** A state that has ended is in no queue and no index. So its record can go at once, which frees the ID within the entry. */
+function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
+  const debt = checkDebt(txn, old);
+  if (debt) return debt;
+  // Those who still wait for the old result would otherwise get that of the new run.
+  if (txn.has("references")) releaseReceivers(txn, openChan(txn, resultChannel(old.id)));
+  removeState(txn, old);
+  sealState(txn, old);
+  const started = create(txn, command);
+  if (!started.ok) return started;
+  started.draft.isForced = true;
+  started.draft.now.inherits = inheritanceOf(old, command.inherit);
+  return started;
+}
+
+/** The old state may have inherited the same channels. */
+function inheritanceOf({ now }: Draft, prefix: string | undefined): Inheritance | undefined {
+  if (prefix === undefined || now.status !== "failed" || now.life === undefined) return undefined;
+  return now.inherits?.prefix === prefix ? now.inherits : { prefix, sinceLife: now.life };
+}
+
+/** A channel that nobody has made gets its buffer first, and belongs to the state. */
+function deliver(txn: Txn, { id }: Draft, { chan, data, buffer }: SendSpec): Refusal | undefined {
+  const { closed, explicit } = openChan(txn, chan);
+  if (closed) return refuse("closed", `channel ${chan} is closed`, { Chan: chan });
+  const refusal = explicit ? undefined : applyMake(txn, { chan, buffer, keepWaiters: true, owner: id });
+  if (refusal || sendAtOnce(txn, chan, data)) return refusal;
+  return refuse("too_many", `channel ${chan} has no room for a value`, { Chan: chan });
+}

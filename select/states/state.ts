@@ -1,0 +1,75 @@
+/**
+ * Commands about a whole state: delete, pause, resume.
+ */
+
+import { checkVersion, missing } from "./condition.js";
+import { writeData } from "./data.js";
+import { checkDebt } from "./debt.js";
+import { openState, touch, type Draft } from "./draft.js";
+import { historyKeys } from "./history.js";
+import { stateAnswer } from "../leases/commands.js";
+import { removeEntries } from "./journal.js";
+import { checkLock, clearDelay, lockRefusal, pause, resume } from "../leases/lock.js";
+import { leaveListed } from "../channels/owner.js";
+import { withdrawSelects } from "../select.js";
+import { disarm } from "../timers/timer.js";
+import type { CommandOf } from "../command.js";
+import type { Txn } from "../txn.js";
+import { done, refuse, type Handled } from "../outcome.js";
+
+export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  // Older clients restart a run by deleting it under its lock.
+  const refusal =
+    checkVersion(draft.now.version, command.ifVersion) ??
+    (command.force ? undefined : (checkLock(txn, draft, command.lock) ?? checkDebt(txn, draft)));
+  if (refusal) return refusal;
+  removeState(txn, draft);
+  return done;
+}
+
+/** A paused state is not handed out. Its holder may still put it back, and its selects stay queued. */
+export function pauseState(txn: Txn, command: CommandOf<"pause">): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  const refusal = checkVersion(draft.now.version, command.ifVersion);
+  if (refusal) return refusal;
+  if (!draft.now.paused) pause(txn, draft, command.reason);
+  return stateAnswer(draft);
+}
+
+export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
+  const draft = openState(txn, command.id);
+  if (!draft) return missing(command);
+  const refusal = checkVersion(draft.now.version, command.ifVersion);
+  if (refusal) return refusal;
+  const { callback } = command;
+  if (txn.has("callbackCorrection") && callback !== undefined) {
+    if (draft.now.lock) return lockRefusal(draft.now, "missing", "the state is locked: its callback cannot change now");
+    if (!draft.now.paused && draft.now.callback?.uri !== callback?.uri)
+      return refuse("busy", "the state is not paused: its callback cannot change", { Version: draft.now.version });
+    if (draft.now.paused) draft.now.callback = callback ?? undefined;
+  }
+  if (draft.now.paused) resume(txn, draft);
+  return stateAnswer(draft);
+}
+
+/** Deletes the state with its waiters, deadlines and data. Requests that wait for it get an answer. */
+export function removeState(txn: Txn, draft: Draft): void {
+  const { now } = draft;
+  withdrawSelects(txn, now.selects);
+  if (now.lock) disarm(txn, now.lock.deadlineKey);
+  if (now.retainKey !== undefined) disarm(txn, now.retainKey);
+  clearDelay(txn, draft);
+  writeData(txn, draft, undefined);
+  for (const key of historyKeys(now)) txn.del(key);
+  draft.removed = true;
+  leaveListed(txn, draft);
+  if (now.limit) txn.limits.changed.push({ limit: draft.id });
+  const { life, journal } = now;
+  if (life !== undefined && journal)
+    removeEntries(txn, { owner: { state: now.id, life }, from: 0, to: journal.length });
+  touch(draft, "state.deleted");
+  for (const seq of txn.demands.onState(draft.id)) txn.grants.set(seq, []);
+}

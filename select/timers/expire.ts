@@ -1,0 +1,116 @@
+/**
+ * The `expire` command: handles the deadlines that the leader found due.
+ *
+ * A deadline without a record was disarmed before the command came.
+ */
+
+import { isAbandonedHolder } from "../leases/abandoned.js";
+import { removeValues } from "../channels/chan.js";
+import { continueWaking, expireClosed } from "../channels/commands.js";
+import { owes } from "../states/debt.js";
+import { openState, touch, wake } from "../states/draft.js";
+import { expireLease } from "../leases/commands.js";
+import { removeEntries } from "../states/journal.js";
+import { dueOf, isDeadlineKey } from "../keys.js";
+import { spendLate } from "../limits/place.js";
+import { checkOwners } from "../channels/owner.js";
+import { caseDue } from "../select.js";
+import { removeState } from "../states/state.js";
+import { unreachable } from "../../protocol/frozen/invariant.js";
+import { arm, wholeMs } from "./timer.js";
+import type { Deadline } from "./timer.js";
+import type { Settings, StateId } from "../types.js";
+import type { Txn } from "../txn.js";
+import { done, type Handled } from "../outcome.js";
+
+/** In the given order. The leader sorts the keys, so the earliest deadline comes first. */
+export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {
+  for (const key of keys) {
+    if (!isDeadlineKey(key)) continue;
+    if (dueOf(key) <= txn.nowMs) txn.parts.push(() => expireOne(txn, key));
+    else if (txn.has("shorterRetention")) txn.parts.push(() => hasten(txn, key));
+  }
+  return done;
+}
+
+/** With a short retention time, channels of states are still looked at once a day. */
+const ownedMsMax = 24 * 3_600_000;
+
+/** A removal that is due later was armed before the retention time became shorter. */
+export function latestMs({ kind }: Deadline, nowMs: number, { retentionMs }: Settings): number {
+  if (kind === "retain") return wholeMs(nowMs + retentionMs);
+  return kind === "owned" ? wholeMs(nowMs + Math.max(retentionMs, ownedMsMax)) : Infinity;
+}
+
+/** Moves a removal that is later than {@link latestMs} to the time that it has with the retention time of today. */
+function hasten(txn: Txn, key: string): void {
+  const deadline = txn.get<Deadline>(key);
+  if (deadline === undefined || dueOf(key) <= latestMs(deadline, txn.nowMs, txn.settings)) return;
+  txn.del(key);
+  if (deadline.kind === "owned") return checkOwners(txn, { ...deadline, afterMs: 0 });
+  const draft = deadline.kind === "retain" ? openState(txn, deadline.state) : undefined;
+  if (draft === undefined) return;
+  const dueMs = Math.max(draft.now.updatedAtMs + txn.settings.retentionMs, txn.nowMs);
+  draft.now.retainKey = arm(txn, wholeMs(dueMs), { kind: "retain", state: draft.id });
+  draft.quiet = true;
+}
+
+function expireOne(txn: Txn, key: string): void {
+  const deadline = txn.get<Deadline>(key);
+  if (deadline === undefined) return;
+  txn.del(key);
+  expire(txn, deadline);
+}
+
+function expire(txn: Txn, deadline: Deadline): void {
+  switch (deadline.kind) {
+    case "time":
+    case "notBefore":
+      return caseDue(txn, deadline);
+    case "lease":
+      return expireLease(txn, deadline);
+    case "delay":
+      return endDelay(txn, deadline.state);
+    case "retain":
+      return endRetention(txn, deadline);
+    case "request":
+      return txn.del(deadline.key);
+    case "owned":
+      return checkOwners(txn, deadline);
+    case "values":
+      return removeValues(txn, deadline);
+    case "journal":
+      return removeEntries(txn, deadline);
+    case "wake":
+      return continueWaking(txn, deadline.chan);
+    case "closed":
+      return expireClosed(txn, deadline.chan);
+    case "pool":
+      return void txn.limits.woken.push(deadline.pool);
+    case "spend":
+      return spendLate(txn, deadline);
+    case "limit":
+      return void txn.limits.changed.push(deadline);
+    default:
+      return unreachable(deadline);
+  }
+}
+
+function endDelay(txn: Txn, id: StateId): void {
+  const draft = openState(txn, id);
+  if (!draft?.now.delayed) return;
+  draft.now.delayed = undefined;
+  touch(draft, "state.changed");
+  wake(txn, draft);
+}
+
+function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
+  if (removal !== undefined) txn.packing?.skipReading(id, removal);
+  const draft = openState(txn, id);
+  if (!draft || draft.now.lock) return;
+  if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;
+  if (!owes(txn, draft)) return removeState(txn, draft);
+  // Its removal was armed in an earlier cluster version.
+  draft.now.retainKey = undefined;
+  draft.quiet = true;
+}

@@ -1,0 +1,63 @@
+/**
+ * Turns the cases of a command into those of a select, and their outcome into an event.
+ */
+import type { ResultOut } from "../../../protocol/responses.js";
+import type { Asked } from "../../../sdk/workflow/context.js";
+import type { OwnContext } from "../../../sdk/workflow/instance.js";
+import { screening } from "../../../sdk/workflow/received.js";
+import { after, at, otherwise, recv, send, type Case } from "../../../sdk/values/cases.js";
+import { take, type Place } from "../../../sdk/values/take.js";
+import { wrongName, type Branches } from "./branches.js";
+import type { Answer, WireCase } from "./messages.js";
+
+/** What any case can give. */
+export interface Selected extends Partial<Omit<Asked<unknown, unknown>, "ok">> {
+  readonly tag: string;
+  readonly ok: boolean;
+  readonly closed?: true;
+  readonly error?: Error;
+}
+
+/** @param onResult is called with the result of the select if this case fires. @throws SlctError */
+export function caseOf(
+  wire: WireCase,
+  { p, branches }: { readonly p: OwnContext; readonly branches: Branches },
+  onResult: (result: ResultOut) => void,
+): Case<unknown> {
+  const one = plainCaseOf(wire, p, branches);
+  return Object.assign({}, one, { read: (result: ResultOut) => (onResult(result), one.read(result)) });
+}
+
+function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<unknown> {
+  // As for a declared signal, a refused value is not kept.
+  if (wire.Inbox !== undefined) return screening(p.inbox(wire.Inbox));
+  if (wire.Request !== undefined) return p.request(wire.Request);
+  if (wire.Recv !== undefined) return recv(wire.Recv);
+  if (wire.Send !== undefined) return send(wire.Send, p.instance.values.plain(wire.Value, "what is sent"));
+  if (wire.ResultOf !== undefined) return p.result(wire.ResultOf);
+  if (wire.After !== undefined) return after(wire.After);
+  if (wire.At !== undefined) return at(wire.At);
+  if (wire.Take !== undefined) return take(...wire.Take.map(needOf));
+  if (wire.Result === undefined) return otherwise();
+  const { result, refusal } = branches.operation(wire.Result) ?? {};
+  if (refusal) throw refusal;
+  if (result === undefined) throw wrongName(`${wire.Result} is no call, child or promise, or its iteration has ended`);
+  return result;
+}
+
+function needOf({ Limit, Key, Weight }: NonNullable<WireCase["Take"]>[number]) {
+  return { limit: Limit, ...(Key !== undefined && { key: Key }), ...(Weight !== undefined && { weight: Weight }) };
+}
+
+export function isTimer({ After, At }: WireCase): boolean {
+  return (After ?? At) !== undefined;
+}
+
+/** Whether the case has taken a value out of a channel. Any other case would fire again after a refusal. */
+export function hasReceived({ Inbox, Request, Recv }: WireCase, { ok }: Selected): boolean {
+  return ok && (Inbox ?? Request ?? Recv) !== undefined;
+}
+
+export function answerOf(wire: WireCase, { tag, value, headers, closed }: Selected): Omit<Answer, "Op"> {
+  return { Case: Number(tag), Value: wire.Take ? (value as Place).name : value, Headers: headers, Closed: closed };
+}

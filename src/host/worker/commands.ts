@@ -1,0 +1,338 @@
+/**
+ * Performs the commands of one execution with the ordinary `p`, and turns what that gives into events.
+ */
+import { readAs } from "../../../runs/format/format.js";
+import { resultOwner } from "../../../protocol/frozen/names.js";
+import type { ProcessHeaders } from "../../../runs/format/run.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { isHidden, parseKey } from "../../../protocol/large-values.js";
+import { isOver, lastOp, newScope, step, type Scope } from "../../../sdk/interpreter/for-code.js";
+import type { StepContext } from "../../../sdk/workflow/context.js";
+import type { Instance, OwnContext } from "../../../sdk/workflow/instance.js";
+import { loopDone, runLoop } from "../../../sdk/workflow/loop.js";
+import { causedBy, causesOf } from "../../../sdk/workflow/thrown.js";
+import { Failure, isSlctError } from "../../../sdk/values/errors.js";
+import { isKeptReference } from "../../../sdk/values/json.js";
+import { storedHeaders } from "../../../sdk/values/start.js";
+import { Arguments } from "./arguments.js";
+import { wrongName, type Branch, type Branches, type Operation } from "./branches.js";
+import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.js";
+import { bugAt, failureOf, wireErrorOf } from "./errors.js";
+import { drop, interrupt, refuse } from "./interruptions.js";
+import { beginItem, finishItem, finishMap, openMap } from "./maps.js";
+import type { Answer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "./messages.js";
+import { startOf } from "./starts.js";
+import { fromWire } from "./values.js";
+
+/** The execution, as its commands see it. */
+export interface Outside {
+  emit(event: Event, branch: Branch): void;
+  attempt(names: { readonly op: string; readonly entry: string }, step: StepContext): Promise<Ended>;
+  pause(error: unknown, place: string | undefined): void;
+}
+
+type Of<Do> = Command & { readonly Do: Do };
+type Placed = NewOperation & { readonly Place?: string };
+type Settle = (outcome: Outcome & { readonly Done?: boolean }) => void;
+
+/** How many numbers of its branch a command uses. */
+const numbers: Readonly<Record<NewOperation["Do"], number>> = {
+  ...{ step: 1, select: 1, call: 1, spawn: 1, branch: 1, item: 1, promise: 1, loop: 1, map: 1 },
+  ...{ resolve: 1, cancel: 1, make: 1, close: 1, tell: 2, ask: 3 },
+};
+
+const inputHashLength = 8;
+
+export class Commands {
+  readonly result: Promise<unknown>;
+  readonly #main: OwnContext;
+  readonly #instance: Instance;
+  readonly #branches: Branches;
+  readonly #outside: Outside;
+  readonly #arguments: Arguments;
+  /** The functions that run in the worker: iterations and compensations by their keys, and the main one. */
+  readonly #running = new Map<string, Settle>();
+  /** The waits within a `tell` or an `ask`. */
+  readonly #hidden = new Set<string>();
+  /** A `p` is too large to keep one for each branch. */
+  #last: { readonly scope: Scope; readonly p: OwnContext } | undefined;
+  /** The entry of the last event, if that was a timer. It is the cause of what the code interrupts then. */
+  #timer: string | undefined;
+
+  constructor(main: OwnContext, branches: Branches, outside: Outside) {
+    this.#main = main;
+    this.#instance = main.instance;
+    this.#branches = branches;
+    this.#outside = outside;
+    this.#arguments = new Arguments(main.instance);
+    this.result = this.#outcomeOf("").then(({ Value = null }) => Value);
+  }
+
+  hides(entry: string): boolean {
+    return this.#hidden.has(entry);
+  }
+
+  /** @returns the branch for which the host keeps something of it. @throws what pauses the run */
+  perform(command: Command): Branch | undefined {
+    if (!isNew(command)) return this.#other(command);
+    const branch = this.#branches.claim(command.Op, numbers[command.Do]);
+    this.#begin(command, branch);
+    return branch;
+  }
+
+  #begin(command: Placed, branch: Branch): void {
+    const { Op, Value = null } = command;
+    const { scope } = branch;
+    switch (command.Do) {
+      case "branch":
+      case "item": {
+        const { op } = this.#instance.name(scope, { kind: "go" });
+        this.#branches.add(Op, newScope(op, scope.thread.cancellation.newThread(), scope), branch);
+        return command.Do === "item" ? beginItem(branch) : undefined;
+      }
+      case "call":
+        return this.#call(command, branch);
+      case "step":
+        return this.#wait(command, branch, (p) => this.#step(command, p, scope));
+      case "select":
+        return this.#wait(command, branch, (p, operation) => this.#select(command, p, operation));
+      case "loop":
+        return this.#wait(command, branch, () => this.#loop(Op, Value, branch));
+      case "tell":
+        return this.#wait(command, branch, (p) => p.tell(command.ID, command.Name, Value).then(() => ({})));
+      case "ask": {
+        const options = command.Wait === undefined ? {} : { wait: command.Wait };
+        const ask = async (p: OwnContext) => ({ Value: await p.run(command.ID).ask(command.Name, Value, options) });
+        return this.#wait(command, branch, ask);
+      }
+      case "cancel":
+      case "close":
+      case "make":
+      case "map":
+      case "promise":
+      case "resolve":
+      case "spawn":
+        return this.#wait(command, branch, (p, operation) =>
+          Promise.resolve(this.#atOnce(command, branch, p, operation)),
+        );
+    }
+  }
+
+  #atOnce(command: Placed, branch: Branch, p: OwnContext, operation: Operation): Omit<Answer, "Op"> {
+    const { Value = null } = command;
+    if (command.Do === "spawn") {
+      const { ref, options } = startOf(command, this.#instance);
+      const { id, result } = p.spawn(ref, Value, options);
+      this.#noteInput(command, branch.scope);
+      operation.result = result;
+      return { Value: id };
+    }
+    if (command.Do === "promise") return { Value: (operation.result = p.promise()).id };
+    if (command.Do === "map") return { Value: openMap(command, branch, this.#branches, this.#instance) };
+    if (command.Do === "cancel") p.cancel(command.ID, Value);
+    else if (command.Do === "make") p.make(command.Chan, command.Buffer);
+    else if (command.Do === "close") p.close(command.Chan, command.Value);
+    else if (command.Do === "resolve" && command.Error) p.reject(command.ID, failureOf(command.Error));
+    else if (command.Do === "resolve") p.resolve(command.ID, Value);
+    return {};
+  }
+
+  /** Runs an operation, and emits its answer. */
+  #wait(command: Placed, branch: Branch, run: (p: OwnContext, own: Operation) => Promise<Omit<Answer, "Op">>): void {
+    const { Op, Do, Place } = command;
+    const { scope } = branch;
+    const waits = Array.from({ length: numbers[Do] }, (_, at) => lastOp({ ...scope, count: scope.count + at + 1 }));
+    const operation: Operation = { waits, place: Place };
+    const hidden = waits.slice(1);
+    for (const entry of hidden) this.#hidden.add(entry);
+    (branch.operations ??= new Map()).set(Op, operation);
+    const answer = (outcome: Omit<Answer, "Op">) => {
+      for (const entry of hidden) this.#hidden.delete(entry);
+      operation.waits = undefined;
+      if (Do !== "select") this.#timer = undefined;
+      if (!(operation.result ?? operation.received ?? operation.causes)) branch.operations?.delete(Op);
+      if (this.#branches.has(branch)) this.#outside.emit(Object.assign(outcome, { Op }), branch);
+    };
+    const fail = (error: unknown) => {
+      if (isOver(this.#instance.run)) return;
+      if (!isForCode(error)) throw error;
+      operation.causes = causesOf(error);
+      // The host has refused the command, so no frame of the worker leads to it.
+      const frames = Place !== undefined && !(error instanceof Failure) && { Frames: [`${Do} (${Place})`] };
+      answer({ Error: { ...frames, ...wireErrorOf(error) } });
+    };
+    (async () => run(this.#contextOf(scope), operation))()
+      .then(answer, fail)
+      .catch((error: unknown) => this.#outside.pause(error, Place));
+  }
+
+  async #step(command: Of<"step">, p: OwnContext, scope: Scope): Promise<Omit<Answer, "Op">> {
+    const { Op, Name, Options, Args, Checkpoint, Place } = command;
+    const { run } = this.#instance;
+    let notes: object | undefined;
+    const attempt = async (context: StepContext) => {
+      const ended = await this.#outside.attempt({ op: Op, entry }, context);
+      notes = ended.Notes;
+      if (open?.kind === "step" && ended.Writes !== undefined) open.call = { ...open.call, writes: ended.Writes };
+      return fromWire(ended.Value);
+    };
+    const options = Object.defineProperty({ ...Options }, "notes", { get: () => notes && (() => notes) });
+    const running = p.step(Name, attempt, options);
+    const entry = lastOp(scope);
+    const open = run.open.get(entry);
+    if (Checkpoint) step(run, { kind: "checked" });
+    if (open?.kind === "step" && Args !== undefined) {
+      open.call = { args: Args };
+      this.#arguments.compare({ op: entry, is: open.is, args: Args, place: Place });
+    }
+    const Value = await running;
+    const stored = run.journal.get(entry);
+    // A TypeScript step can have returned what JSON cannot hold.
+    return readAs(stored, "step")?.result?.lost === undefined ? { Value, Writes: stored?.writes } : {};
+  }
+
+  /** The journal has no fingerprint of a large input, because it never sees that value. The key of its reference has a hash. */
+  #noteInput({ Value, Place }: Placed, scope: Scope): void {
+    const { journal, unstored, postponed } = this.#instance.run;
+    const op = lastOp(scope);
+    const entry = journal.get(op) ?? postponed.get(op)?.entry;
+    // A codec gives other bytes for the same value each time.
+    if (entry === undefined || isHidden(Value)) return;
+    const args = isKeptReference(Value) ? parseKey(Value.$slct)?.sha256.slice(0, inputHashLength) : undefined;
+    this.#arguments.compare({ op, is: entry.is, args: args ?? "small", place: Place });
+    if (unstored.effects.has(op) || postponed.has(op)) Object.assign(entry, present({ args }));
+  }
+
+  async #select({ Cases, Choice }: Of<"select">, p: OwnContext, operation: Operation): Promise<Omit<Answer, "Op">> {
+    let entry: string | undefined;
+    const cases = Cases.map((wire) => caseOf(wire, { p, branches: this.#branches }, ({ Select }) => (entry = Select)));
+    const [only, other] = Cases;
+    if (only?.Result !== undefined && !other) operation.child = this.#branches.operation(only.Result)?.child;
+    const tagged = Object.fromEntries(cases.entries());
+    const selected = (await p.select(tagged, Choice && { choice: Choice })) as unknown as Selected;
+    const wire = Cases[Number(selected.tag)] ?? {};
+    this.#timer = isTimer(wire) ? entry : undefined;
+    if (hasReceived(wire, selected)) operation.received = entry;
+    if (wire.Request !== undefined) operation.asked = selected as Operation["asked"];
+    if (selected.error) operation.causes = causesOf(selected.error);
+    const Error = selected.error && wireErrorOf(selected.error);
+    const Returned = operation.received && this.#instance.run.journal.get(operation.received)?.returned;
+    return Object.assign(answerOf(wire, selected), { Error, Returned: Returned || undefined });
+  }
+
+  /** It has no answer, so the select of its result gets its error. */
+  #call(command: Of<"call" | "spawn"> & Placed, branch: Branch): void {
+    const { ref, options } = startOf(command, this.#instance);
+    const operation: Operation = {};
+    (branch.operations ??= new Map()).set(command.Op, operation);
+    try {
+      operation.result = this.#contextOf(branch.scope).call(ref, command.Value ?? null, options);
+      operation.child = resultOwner(operation.result.id);
+      this.#noteInput(command, branch.scope);
+    } catch (error) {
+      if (!isForCode(error)) throw error;
+      operation.refusal = error;
+    }
+  }
+
+  async #loop(Op: string, first: unknown, outer: Branch): Promise<Omit<Answer, "Op">> {
+    const iterate = async (Value: unknown, scope: Scope) => {
+      const branch = this.#branches.add(Op + scope.path.slice(scope.path.lastIndexOf("@")), scope, outer);
+      const ended = this.#outcomeOf(Op);
+      this.#outside.emit({ Op, Branch: branch.name, Value }, branch);
+      const { Done, Value: next = null } = await ended.finally(() => this.#endIteration(branch));
+      return Done ? loopDone(next) : next;
+    };
+    return { Value: await runLoop(outer.scope, this.#instance, first, iterate) };
+  }
+
+  #endIteration(branch: Branch): void {
+    const inside = `${branch.name}.`;
+    this.#branches.remove(branch);
+    for (const key of this.#running.keys()) if (key.startsWith(inside)) this.#running.delete(key);
+    for (const entry of this.#hidden) if (entry.startsWith(`${branch.scope.path}.`)) this.#hidden.delete(entry);
+  }
+
+  #other(command: OtherCommand & Pick<Command, "Place" | "Value">): Branch | undefined {
+    const instance = this.#instance;
+    const operation = "Op" in command ? this.#branches.operation(command.Op) : undefined;
+    switch (command.Do) {
+      case "interrupt":
+        return void (operation && interrupt(instance, operation, this.#timer, command.Return));
+      case "drop":
+        return void (operation && drop(instance, operation, command));
+      case "refuse":
+        return void refuse(instance, operation, command);
+      case "reply":
+        if (operation?.asked === undefined) throw wrongName(`${command.Op} has taken no request`);
+        if (command.Error) return void operation.asked.refuse(command.Error.Message, command.Error.Code);
+        return void operation.asked.reply(command.Value ?? null);
+      case "finish": {
+        const branch = this.#branches.get(command.Op);
+        return void (branch.map ? finishMap(branch, instance) : finishItem(branch, instance, command.Failed ?? false));
+      }
+      case "defer":
+        return this.#defer(command);
+      case "since":
+        if (this.#contextOf(this.#branches.get(command.Op).scope).since(command.Version) === command.Value) return;
+        throw wrongName(`since(${command.Version}) is ${String(!command.Value)} here`);
+      case "free":
+        return void this.#main.free({ name: command.Value as string });
+      case "vars":
+        return void Object.defineProperties(this.#main.vars, Object.getOwnPropertyDescriptors(command.Value as object));
+      case "headers":
+        return void instance.setHeaders(storedHeaders(command.Value as ProcessHeaders).headers);
+      case "next":
+        return void this.#settle(command.Key, command);
+      case "end":
+        return void this.#settle("", command);
+      case "bug":
+        return void instance.turns.break(bugAt(command.Place, command));
+    }
+  }
+
+  #defer({ Op, Key }: Of<"defer">): Branch {
+    const branch = this.#branches.get(Op.replace(/\.$/, ""));
+    if (branch.scope.inLoop)
+      throw new Error("defer in a loop is forgotten with its iteration: keep it in the loop's state");
+    this.#contextOf(branch.scope).defer(() => {
+      this.#outside.emit({ Undo: Key }, branch);
+      return this.#outcomeOf(Key);
+    });
+    return branch;
+  }
+
+  /** Waits for the end of a function in the worker. @throws Failure */
+  #outcomeOf(key: string): Promise<Parameters<Settle>[0]> {
+    return new Promise((resolve, reject) =>
+      this.#running.set(key, (outcome) => {
+        const { Error, Causes = [] } = outcome;
+        if (Error === undefined) return resolve(outcome);
+        reject(causedBy(failureOf(Error), ...Causes.flatMap((op) => this.#branches.operation(op)?.causes ?? [])));
+      }),
+    );
+  }
+
+  #settle(key: string, outcome: Parameters<Settle>[0]): void {
+    const settle = this.#running.get(key);
+    if (settle === undefined)
+      throw wrongName(key === "" ? "the run has ended twice" : `nothing with the key ${key} runs`);
+    this.#running.delete(key);
+    settle(outcome);
+  }
+
+  #contextOf(scope: Scope): OwnContext {
+    if (scope === this.#instance.run.main) return this.#main;
+    if (this.#last?.scope !== scope) this.#last = { scope, p: this.#main.contextOf(scope) };
+    return this.#last.p;
+  }
+}
+
+function isNew(command: Command): command is Command & NewOperation {
+  return command.Do in numbers;
+}
+
+/** Whether the code can handle this error of an operation. Any other one is a mistake in the command. */
+function isForCode(error: unknown): error is Error {
+  return error instanceof Failure || (isSlctError(error) && error.code !== "bug");
+}

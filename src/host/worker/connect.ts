@@ -1,0 +1,29 @@
+/**
+ * How a session reaches the cluster. It always uses the token of its worker, so a host has no rights of its own.
+ */
+import { createClient, type Client } from "../../../sdk/client.js";
+import type { Clock } from "../../../sdk/client/clock.js";
+import { workerHeader } from "../../../sdk/client/request.js";
+
+export interface Caller {
+  /** Its header `Slct-Worker`, decoded. */
+  readonly worker: string;
+  readonly token: string | undefined;
+}
+
+export interface Connection {
+  readonly client: Client;
+  /** Default: that of the machine. */
+  readonly clock?: Clock;
+  /** Is told of the worker of the session. @returns is called at its end */
+  readonly watch?: (worker: { readonly running: number }) => () => void;
+}
+
+export type Connect = (caller: Caller, namespace: string | undefined) => Connection;
+
+export function overHttp(endpoints: string | readonly string[]): Connect {
+  // Without a token, a client would take that of the environment.
+  return ({ worker, token = "" }, namespace) => ({
+    client: createClient({ endpoints, token, namespace, headers: { "slct-worker": workerHeader(worker) } }),
+  });
+}

@@ -1,0 +1,57 @@
+/**
+ * What a worker has declared, as definitions of the TypeScript SDK.
+ */
+import type { Json } from "../../../protocol/responses.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { batch, debounce } from "../../../sdk/library/windows.js";
+import { scheduler } from "../../../sdk/library/schedules/scheduler.js";
+import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { OwnContext } from "../../../sdk/workflow/instance.js";
+import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
+import { workflow } from "../../../sdk/workflow/workflow.js";
+import { hostReadBytesMax } from "../../../sdk/values/coding.js";
+import { Execution, type Surroundings } from "./execution.js";
+import { askForFields } from "./fields.js";
+import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
+import { targetOf, type HostedProcess } from "./starts.js";
+
+/** @throws SlctError, RangeError or TypeError for a wrong declaration */
+export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyProcess[] {
+  const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
+  const own: HostedProcess[] = [];
+  const fieldsOf = (input: Json, fields: readonly string[]) => askForFields(surroundings.link, input, fields);
+  const common = {
+    siblings: own,
+    ...(!hello.Epochs && { ignoresEpochs: true as const }),
+    ...(hello.Codec && { fieldsOf }),
+  };
+  for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), common));
+  const library = [
+    ...Batches.map(({ Name, Workflow, Version, Options }) => batch(Name, targetOf(own, Workflow, Version), Options)),
+    ...Debounces.map(({ Name, Workflow, Version, Options }) =>
+      debounce(Name, targetOf(own, Workflow, Version), Options),
+    ),
+    ...(hello.Scheduler || Schedules.length > 0 ? scheduler.workflows : []),
+  ] as AnyProcess[];
+  return [...own, ...library.map((one) => ({ ...one, readBytesMax: hostReadBytesMax }))];
+}
+
+function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProcess {
+  const { Name, Version, Timeout, Priority, Keep, Labels, Migrate, Concurrency, Rate } = declared;
+  const options = {
+    version: Version,
+    ...present({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
+    ...present({ idempotencyKeys: declared.IdempotencyKeys }),
+    ...(declared.RequireCodec && { requireCodec: true }),
+    ...(Concurrency && { concurrency: [Concurrency].flat().map(limitOf) }),
+    ...(Rate && { rate: [Rate].flat().map(limitOf) }),
+  };
+  const run = (p: unknown, input: never) => new Execution(p as OwnContext, input, surroundings).result;
+  return Object.assign(workflow(Name, options, run), { isHosted: true as const, readBytesMax: 0 });
+}
+
+function limitOf<Value>(declared: DeclaredLimit<Value>): Keyed<never, Value> & Defaults {
+  const { Limit, Key, Weight, KeyDefault, WeightDefault, Name, Full } = declared;
+  const defaults = present({ keyDefault: KeyDefault, weightDefault: WeightDefault });
+  return { limit: Limit, ...present({ keyField: Key, weightField: Weight, name: Name, full: Full }), ...defaults };
+}

@@ -1,0 +1,166 @@
+/**
+ * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
+ */
+import { present } from "../../../protocol/frozen/present.js";
+import { brokenBy, isOver, iterationOf, passedBy, readClock, useEpoch } from "../../../sdk/interpreter/for-code.js";
+import type { StepContext } from "../../../sdk/workflow/context.js";
+import { secret } from "../../../sdk/workflow/effects.js";
+import { withOrigin } from "../../../sdk/workflow/guard.js";
+import type { Instance, OwnContext, RemoteCode } from "../../../sdk/workflow/instance.js";
+import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
+import type { Attempts } from "./attempts.js";
+import { Branches, type Branch } from "./branches.js";
+import { Commands } from "./commands.js";
+import { Dialogue, type Numbers } from "./dialogue.js";
+import { wireErrorOf } from "./errors.js";
+import { guessedTurns, isUnaccepted, textOf } from "./events.js";
+import type { Journals } from "./journals.js";
+import type { Link } from "./link.js";
+import type { Command, Event } from "./messages.js";
+import { toWire, withOwnValue } from "./values.js";
+import { tooLarge, weightOf } from "./weight.js";
+
+/** What the executions of a session share. */
+export interface Surroundings {
+  readonly link: Link;
+  readonly attempts: Attempts;
+  readonly journals: Journals;
+  /** The most that one execution may hold, as characters of JSON. */
+  readonly weightMax: number;
+  numbersFor(execution: Execution): Numbers;
+  onWeight(change: number): void;
+}
+
+/** What a command or an event costs besides its text: promises, closures, an entry of the journal. */
+const messageWeight = 150;
+
+export class Execution implements RemoteCode {
+  mayStay = true;
+  /** Of its run. */
+  readonly id: string;
+  /** Settles as the function in the worker does. */
+  readonly result: Promise<unknown>;
+  readonly #instance: Instance;
+  readonly #surroundings: Surroundings;
+  readonly #branches: Branches;
+  readonly #dialogue: Dialogue;
+  readonly #commands: Commands;
+  /** Of the current turn, as JSON. */
+  #events: string[] = [];
+  #weight = 0;
+  /** The weight of its journal that the replay has not counted yet. */
+  #unreplayed: number;
+  #isClosed = false;
+
+  constructor(p: OwnContext, input: unknown, surroundings: Surroundings) {
+    const { instance } = p;
+    const { run } = instance;
+    const { link, attempts } = surroundings;
+    this.id = p.info.id;
+    this.#instance = instance;
+    this.#surroundings = surroundings;
+    this.#unreplayed = surroundings.journals.takeWeight(this.id);
+    surroundings.onWeight(this.#unreplayed);
+    this.#branches = new Branches(run.main, (change) => this.#weigh(change));
+    this.#dialogue = new Dialogue(link, surroundings.numbersFor(this));
+    this.#commands = new Commands(p, this.#branches, {
+      emit: (event, branch) => this.#emit(event, branch),
+      attempt: (names, step) => {
+        const { place } = this.#branches.operation(names.op) ?? {};
+        return attempts.run({ run, number: this.#dialogue.number, place, ...names }, step);
+      },
+      pause: (error, place) => this.#pause(error, place),
+    });
+    this.result = this.#commands.result;
+    instance.remote = this;
+    attempts.opened(this.id);
+    const Start = {
+      ...{ ID: this.id, Workflow: p.info.name, Version: p.info.version, Input: toWire(input), Headers: run.headers },
+      Seed: secret(run.data.seed, "code", ""),
+      Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
+      ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
+      ...(isUnaccepted(run) && { Unaccepted: true as const }),
+      ...((run.data.retried ?? run.data.mayRepeat) && { Retried: true as const }),
+    };
+    this.#emit({ Start }, this.#branches.main);
+  }
+
+  cancelled(error: Error): void {
+    this.#emit({ Cancel: wireErrorOf(error) }, this.#branches.main);
+  }
+
+  hasBegun(step: Pick<StepContext, "idempotencyKey" | "attempt">): boolean {
+    return this.#surroundings.attempts.isKept(this.#instance.run, step);
+  }
+
+  stored(): void {
+    this.#discount(Infinity);
+    this.#branches.stored();
+    this.#surroundings.attempts.stored(this.#instance.run);
+  }
+
+  closed(): void {
+    if (this.#isClosed) return;
+    this.#discount(Infinity);
+    this.#weigh(-this.#weight);
+    this.#isClosed = true;
+    this.#surroundings.attempts.closed(this.id);
+    this.#dialogue.forget();
+  }
+
+  #weigh(change: number): void {
+    if (this.#isClosed) return;
+    if (change > 0) this.#discount(change);
+    this.#weight += change;
+    this.#surroundings.onWeight(change);
+  }
+
+  /** So much of the journal no longer counts in advance. */
+  #discount(weight: number): void {
+    const counted = Math.min(weight, this.#unreplayed);
+    this.#unreplayed -= counted;
+    this.#surroundings.onWeight(-counted);
+  }
+
+  /** Must be called in a turn. The worker gets all events of a turn together, when that is over. */
+  #emit(event: Event, branch: Branch): void {
+    const { run } = this.#instance;
+    const turn = { epoch: useEpoch(run, branch.scope), nowMs: readClock(run, branch.scope) };
+    const text = textOf("Op" in event ? { ...event, Value: toWire(event.Value) } : event, turn);
+    this.#branches.weigh(weightOf(text) + messageWeight, branch);
+    if (this.#events.push(text) > 1) return;
+    this.#instance.turns
+      .between(() => this.#exchange())
+      .then((commands) => this.#perform(commands))
+      .catch((error: unknown) => this.#pause(error, undefined));
+  }
+
+  async #exchange(): Promise<readonly Command[]> {
+    const { run } = this.#instance;
+    const turn = `[${this.#events.splice(0).join(",")}]`;
+    if (isOver(run) || this.#isClosed) return [];
+    const situation = { isReplay: run.isReplay, moved: passedBy(run) };
+    return this.#dialogue.commandsFor(turn, situation, () => guessedTurns(run, (op) => this.#commands.hides(op)));
+  }
+
+  #perform(commands: readonly Command[]): void {
+    const { weightMax } = this.#surroundings;
+    for (const command of commands) {
+      if (isOver(this.#instance.run)) return;
+      try {
+        const branch = withOrigin({ place: command.Place }, () => this.#commands.perform(withOwnValue(command)));
+        this.#branches.weigh(weightOf(JSON.stringify(command)) + messageWeight, branch);
+        if (this.#weight > weightMax) throw tooLarge(this.id, weightMax);
+      } catch (error) {
+        this.#pause(error, command.Place);
+      }
+    }
+  }
+
+  #pause(error: unknown, place: string | undefined): void {
+    const { run, turns } = this.#instance;
+    if (brokenBy(run)) return;
+    const message = `${writeError(error).message}${place === undefined ? "" : ` (${place})`}`;
+    turns.break(new SlctError(isSlctError(error, "too_large") ? "too_large" : "bug", message));
+  }
+}

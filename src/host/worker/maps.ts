@@ -1,0 +1,49 @@
+/**
+ * Maps whose items the worker starts by itself, so that an item needs no further request. The host keeps their counts.
+ */
+import { readAs } from "../../../runs/format/format.js";
+import { beginMap, endMap, endScope, freePlacesOfItem, lastOp, newScope } from "../../../sdk/interpreter/for-code.js";
+import type { Instance } from "../../../sdk/workflow/instance.js";
+import { checkedItems } from "../../../sdk/workflow/map.js";
+import { haveSameKey } from "./arguments.js";
+import { wrongName, type Branch, type Branches } from "./branches.js";
+import type { NewOperation } from "./messages.js";
+
+/** @returns the concurrency, which a replay takes from the journal. @throws RangeError */
+export function openMap(
+  { Op, Count, Concurrency, Fingerprint = "" }: NewOperation & { readonly Do: "map" },
+  outer: Branch,
+  branches: Branches,
+  instance: Instance,
+): number {
+  checkedItems([], Concurrency);
+  const fingerprint = `${Count} items ${Fingerprint}`;
+  const entry = instance.run.journal.get(lastOp({ ...outer.scope, count: outer.scope.count + 1 }));
+  const stored = readAs(entry, "effect")?.inputFingerprint ?? fingerprint;
+  const hasOtherKey = !haveSameKey(stored, fingerprint) && stored.startsWith(`${Count} items `);
+  const { op } = instance.name(outer.scope, { kind: "map" }, { given: hasOtherKey ? stored : fingerprint });
+  const branch = branches.add(Op, newScope(op, outer.scope.thread.cancellation.newThread(), outer.scope), outer);
+  branch.map = beginMap(instance.run, branch.scope, { total: Count, concurrency: Concurrency, fingerprint });
+  return branch.map.concurrency;
+}
+
+/** @throws SlctError `bug` */
+export function beginItem({ name, map }: Branch): void {
+  if (map === undefined) throw wrongName(`the branch ${name} is no map`);
+  map.counts.running += 1;
+}
+
+/** As in `p.map`, only the first failure counts: it has stopped the other items. @throws SlctError `bug` */
+export function finishItem({ name, parent, scope }: Branch, { run }: Instance, hasFailed: boolean): void {
+  const counts = parent?.map?.counts;
+  if (counts === undefined) throw wrongName(`${name} is no map and no item`);
+  counts.running = Math.max(0, counts.running - 1);
+  if (hasFailed) counts.failed = 1;
+  else counts.completed += 1;
+  freePlacesOfItem(run, scope.path);
+}
+
+export function finishMap({ map, scope }: Branch, { run }: Instance): void {
+  if (map) endMap(run, map);
+  endScope(run, scope);
+}

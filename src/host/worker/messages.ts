@@ -1,0 +1,240 @@
+/**
+ * The messages of a session, as types. docs/api/sessions.md explains them, and schemas.ts checks those of the worker.
+ */
+import type { Json } from "../../../protocol/responses.js";
+import type { ProcessHeaders } from "../../../runs/format/run.js";
+import type { ErrorOut } from "../../../protocol/runs.js";
+import type { ActivityOptions } from "../../../sdk/library/activity.js";
+import type { ScheduleOptions } from "../../../sdk/library/schedules/plan.js";
+import type { BatchOptions, DebounceOptions } from "../../../sdk/library/windows.js";
+import type { SpawnOptions, StepOptions } from "../../../sdk/workflow/context.js";
+import type { Level } from "../../../sdk/workflow/log.js";
+import type { CheckReport } from "../../../sdk/worker/check/report.js";
+
+export interface WireError extends ErrorOut {
+  readonly MaybeDone?: boolean;
+}
+
+// ---- the first request
+
+export interface Hello {
+  readonly Workflows: readonly DeclaredWorkflow[];
+  readonly Schedules?: readonly (Started<ScheduleOptions> & { readonly Input?: Json })[];
+  readonly Batches?: readonly Started<BatchOptions>[];
+  readonly Debounces?: readonly Started<DebounceOptions>[];
+  readonly Namespace?: string;
+  readonly Concurrency?: number;
+  readonly Cached?: number;
+  readonly Lease?: number;
+  readonly Epochs?: boolean;
+  readonly Scheduler?: boolean;
+  readonly Codec?: boolean;
+  readonly Reports?: readonly string[];
+  readonly Resumed?: boolean;
+  readonly Attempts?: readonly string[];
+  readonly Check?: { readonly Types?: string[]; readonly Ignore?: string[]; readonly Samples?: number };
+}
+
+export interface DeclaredWorkflow {
+  readonly Name: string;
+  readonly Version: string;
+  readonly Timeout?: number;
+  readonly Priority?: number;
+  readonly Keep?: "timeline" | "result";
+  readonly IdempotencyKeys?: "random" | "id";
+  readonly Labels?: readonly string[];
+  readonly Migrate?: boolean;
+  readonly RequireCodec?: boolean;
+  readonly Concurrency?: DeclaredLimit<number> | readonly DeclaredLimit<number>[];
+  readonly Rate?: DeclaredLimit<string> | readonly DeclaredLimit<string>[];
+}
+
+export interface DeclaredLimit<Value> {
+  readonly Limit: Value;
+  readonly Key?: string;
+  readonly Weight?: string;
+  /** The values of these fields if an input lacks them. */
+  readonly KeyDefault?: Json;
+  readonly WeightDefault?: Json;
+  readonly Name?: string;
+  readonly Full?: "wait" | "drop" | "replace";
+}
+
+/** Something that starts runs of `Workflow`. */
+export interface Started<Options> {
+  readonly Name: string;
+  readonly Workflow: string;
+  readonly Version?: string;
+  readonly Options: Options;
+}
+
+// ---- from the worker
+
+export type WorkerMessage =
+  | { readonly Is: "turns"; readonly N: number; readonly Turns: readonly (readonly Command[])[] }
+  | AttemptMessage
+  | { readonly Is: "fields"; readonly N: number; readonly Value?: Json }
+  | { readonly Is: "evict"; readonly Run: number }
+  | { readonly Is: "stop"; readonly Grace?: number };
+
+export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
+  | Ended
+  | { readonly Is: "heartbeat" }
+  | { readonly Is: "returned" }
+  | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean }
+);
+
+/** Stands for a message of an attempt that does not fit its schema. */
+export interface Refused {
+  readonly Is: "refused";
+  readonly N: number;
+  readonly kind: AttemptMessage["Is"] | "fields";
+  readonly problem: string;
+}
+
+export interface Ended {
+  readonly Is: "ended";
+  readonly Value?: Json;
+  readonly Notes?: object;
+  readonly Writes?: string;
+  readonly Error?: WireError;
+  readonly Final?: boolean;
+  readonly RetryAfter?: number;
+}
+
+/** How a function of the worker has ended. */
+export interface Outcome {
+  readonly Value?: Json;
+  readonly Error?: WireError;
+  readonly Causes?: readonly string[];
+}
+
+export type Command = { readonly Place?: string; readonly Value?: Json } & (NewOperation | OtherCommand);
+
+/** These use the next number of their branch. */
+export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
+  | {
+      readonly Do: "step";
+      readonly Name: string;
+      readonly Options?: StepOptions;
+      readonly Args?: string;
+      readonly Checkpoint?: boolean;
+    }
+  | { readonly Do: "select"; readonly Cases: readonly WireCase[]; readonly Choice?: "random" | "order" }
+  | Start
+  | { readonly Do: "branch" | "item" | "promise" | "loop" }
+  | { readonly Do: "map"; readonly Count: number; readonly Concurrency: number; readonly Fingerprint?: string }
+  | { readonly Do: "resolve"; readonly ID: string; readonly Error?: WireError }
+  | { readonly Do: "tell" | "ask"; readonly ID: string; readonly Name: string; readonly Wait?: number }
+  | { readonly Do: "cancel"; readonly ID: string }
+  | { readonly Do: "make"; readonly Chan: string; readonly Buffer: number }
+  | { readonly Do: "close"; readonly Chan: string }
+);
+
+export interface Start {
+  readonly Do: "call" | "spawn";
+  readonly Name: string;
+  readonly Version?: string;
+  readonly Queue?: string;
+  readonly Options?: SpawnOptions & Pick<ActivityOptions<never>, "retry" | "heartbeat" | "within">;
+}
+
+export type OtherCommand =
+  | { readonly Do: "interrupt"; readonly Op: string; readonly Return?: boolean }
+  | { readonly Do: "drop"; readonly Op: string; readonly Return?: boolean; readonly Unread?: boolean }
+  | { readonly Do: "finish"; readonly Op: string; readonly Failed?: boolean }
+  | { readonly Do: "reply"; readonly Op: string; readonly Error?: WireError }
+  | { readonly Do: "refuse"; readonly Op: string; readonly Message: string }
+  | { readonly Do: "defer"; readonly Op: string; readonly Key: string }
+  | { readonly Do: "since"; readonly Op: string; readonly Version: string }
+  | { readonly Do: "free" | "vars" | "headers" }
+  | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome)
+  | ({ readonly Do: "end" } & Outcome)
+  | ({ readonly Do: "bug" } & WireError);
+
+export interface WireCase {
+  readonly Inbox?: string;
+  readonly Request?: string;
+  readonly Recv?: string | null;
+  readonly Send?: string | null;
+  readonly Value?: Json;
+  readonly Result?: string;
+  readonly ResultOf?: string;
+  readonly Take?: readonly { readonly Limit: string; readonly Key?: string; readonly Weight?: number }[];
+  readonly After?: number;
+  readonly At?: number;
+}
+
+// ---- from the host
+
+/** `turns` is written as text by dialogue.ts, which has its events as text already. */
+export type HostMessage =
+  | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number; readonly Reports?: true }
+  | Report
+  | ({ readonly Is: "attempt"; readonly N: number } & AttemptOrder)
+  | { readonly Is: "fields"; readonly N: number; readonly Value: Json; readonly Fields: readonly string[] }
+  | { readonly Is: "abort" | "stored" | "saved"; readonly N: number }
+  | { readonly Is: "forget"; readonly Run: number }
+  | { readonly Is: "log"; readonly Level: Level; readonly Text: string }
+  | { readonly Is: "report"; readonly Report: CheckReport }
+  | { readonly Is: "end"; readonly Code: string; readonly Reason: string };
+
+/** What a worker gets only if it lists the kind in `Reports`. */
+export type Report =
+  | { readonly Is: "polled"; readonly Result: string }
+  | { readonly Is: "load"; readonly Slots: number; readonly Running: number }
+  | {
+      readonly Is: "attempted";
+      readonly Workflow: string;
+      readonly Step: string;
+      readonly Result: string;
+      readonly For: number;
+    }
+  | {
+      readonly Is: "left";
+      readonly ID: string;
+      readonly Workflow: string;
+      readonly Result: string;
+      readonly Error: WireError | undefined;
+    };
+
+export interface AttemptOrder {
+  readonly Run: number;
+  readonly Op: string;
+  readonly ID: string;
+  readonly Attempt: number;
+  readonly Key: string;
+  readonly LastDetails: Json | undefined;
+}
+
+/** events.ts adds `At` and `Epoch`. */
+export type Event = { readonly Start: RunStart } | { readonly Cancel: WireError } | { readonly Undo: string } | Answer;
+
+export interface RunStart {
+  readonly ID: string;
+  readonly Workflow: string;
+  readonly Version: string;
+  readonly Input: unknown;
+  readonly Headers: ProcessHeaders;
+  readonly Seed: string;
+  readonly Older: readonly { readonly Version: string; readonly In: string }[];
+  /** Of a fork whose key has no time: the time for which a schedule has started its original. */
+  readonly ScheduledAt?: number;
+  /** This is a replay, but nothing shows that the code has accepted the input. */
+  readonly Unaccepted?: true;
+  /** The run was retried or reset, or is a fork. A replay can have it although the first execution did not. */
+  readonly Retried?: true;
+}
+
+export interface Answer {
+  readonly Op: string;
+  readonly Branch?: string | undefined;
+  readonly Case?: number | undefined;
+  readonly Value?: unknown;
+  readonly Headers?: ProcessHeaders | undefined;
+  readonly Closed?: true | undefined;
+  readonly Writes?: string | undefined;
+  /** In a replay: a later `drop` has returned this value. */
+  readonly Returned?: true | undefined;
+  readonly Error?: WireError | undefined;
+}

@@ -1,0 +1,131 @@
+/**
+ * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the pulses.
+ */
+import { present } from "../../../protocol/frozen/present.js";
+import { restoreOf } from "../../../sdk/client/access.js";
+import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { Level } from "../../../sdk/workflow/log.js";
+import { schedules } from "../../../sdk/schedules.js";
+import { isSlctError, type SlctError } from "../../../sdk/values/errors.js";
+import { assemble, type WorkerParts } from "../../../sdk/worker/assemble.js";
+import type { Logger } from "../../../sdk/worker/logger.js";
+import { settingsOf } from "../../../sdk/worker/options.js";
+import { Registry } from "../../../sdk/worker/registry.js";
+import type { Service } from "../../../sdk/worker/requests.js";
+import type { Connection } from "./connect.js";
+import { leasingWhileAlive } from "./leasing.js";
+import type { Link } from "./link.js";
+import type { Hello, Report } from "./messages.js";
+import { observerOf, reportLoad } from "./reports.js";
+import { targetOf } from "./starts.js";
+import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
+import { fromWire } from "./values.js";
+
+export interface ServingOptions extends Connection {
+  readonly worker: string;
+  readonly hello: Hello;
+  readonly link: Link;
+  readonly workflows: readonly AnyProcess[];
+  /** Aborts at the end of the session. */
+  readonly signal: AbortSignal;
+  readonly log: (level: Level, text: string) => void;
+  readonly report: (report: Report) => void;
+  /** The worker has stopped, or the service refuses its token. */
+  readonly onEnd: (refusal?: SlctError) => void;
+}
+
+/** For each request before the first line. The worker tries another host after 5 s. */
+const openingMsMax = 4000;
+/** After this time, the requests that the last host had left waiting have brought their runs. */
+const straysAfterMs = 1500;
+
+/** @returns begins the work. @throws SlctError if the worker may not serve its workflows, or no node answers */
+export async function prepare(options: ServingOptions): Promise<() => Serving> {
+  const { client, worker, hello, workflows, signal } = options;
+  const { names } = new Registry(workflows);
+  const leases = await leasesOf(client, { worker, names }, { signal, timeoutMs: openingMsMax });
+  const due = hello.Resumed ? [] : (hello.Schedules ?? []);
+  const set = due.map(({ Name, Workflow, Version, Input = null, Options }) =>
+    schedules(client).set(Name, targetOf(workflows, Workflow, Version), fromWire(Input), { ...Options, wait: false }),
+  );
+  await Promise.all(set);
+  return () => new Serving(options, leases);
+}
+
+export class Serving {
+  readonly #options: ServingOptions;
+  readonly #parts: WorkerParts;
+  readonly #inheritance: Inheritance;
+  readonly #leaseMs: number;
+
+  constructor(options: ServingOptions, leases: readonly Lease[]) {
+    const { client, clock, watch, worker, hello, workflows, signal, log, onEnd } = options;
+    const { Concurrency: concurrency, Cached: cached, Lease: lease, Attempts = [] } = hello;
+    const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
+    const own = { ...given, ...present({ clock, concurrency, cached, lease }) };
+    const settings = settingsOf(own);
+    const inheritance = (this.#inheritance = new Inheritance(worker, Attempts, restoreOf(client)));
+    const hooks = {
+      opening: inheritance.resumed.bind(inheritance),
+      noContact: (error: unknown) => void (isSlctError(error, "unauthorized", "forbidden") && onEnd(error)),
+    };
+    // In virtual time a worker with a `Lease` has no heartbeats, and its requests come at no particular time.
+    const mayHaveHeartbeats = lease === undefined || clock === undefined;
+    const around = (send: Service): Service =>
+      mayHaveHeartbeats ? leasingWhileAlive(send, options.link, (id) => this.#parts.driver.holds(id)) : send;
+    const identify = () => ({ worker, hasOwnName: true });
+    this.#options = options;
+    this.#leaseMs = settings.leaseMs;
+    this.#parts = assemble({ ...own, name: worker }, { client, settings, identify, hooks, around });
+    const { driver, declaring, runtime } = this.#parts;
+    const reports = { kinds: hello.Reports ?? [], send: options.report };
+    if (reports.kinds.length > 0) runtime.reports.observer = observerOf(reports);
+    reportLoad(reports, () => ({ Slots: settings.concurrency, Running: driver.running }), signal);
+    const unwatch = watch?.(driver);
+    const strays = setTimeout(() => void (hello.Resumed && this.#takeStrays()), straysAfterMs);
+    signal.addEventListener("abort", () => {
+      clearTimeout(strays);
+      declaring.stop();
+      driver.halt();
+      unwatch?.();
+    });
+    void driver.stopped.then(() => onEnd());
+    void Promise.all([this.#take(leases), declaring.begun]).then(() => driver.step({ kind: "start" }));
+  }
+
+  stop(graceMs: number | undefined): void {
+    this.#parts.declaring.stop();
+    this.#parts.driver.step({ kind: "stop", graceMs });
+  }
+
+  evict(id: string): void {
+    this.#parts.runtime.evict(id);
+  }
+
+  /** Never rejects. A run that cannot be taken now is handed out when its lease is over. */
+  async #take(leases: readonly Lease[]): Promise<void> {
+    const { client, worker, hello, signal } = this.#options;
+    const options = { worker, signal, leaseMs: this.#leaseMs, timeoutMs: openingMsMax };
+    const take = async (lease: Lease) => {
+      const state = await withNewLock(client, lease, options);
+      if (hello.Resumed) this.#inheritance.add(state.ID);
+      this.#parts.driver.step({ kind: "taken", state });
+    };
+    await Promise.allSettled(leases.map(take));
+  }
+
+  async #takeStrays(): Promise<void> {
+    const { client, worker, signal } = this.#options;
+    const { driver, runtime } = this.#parts;
+    const leases = await leasesOf(client, { worker, names: runtime.registry.names }, { signal }).catch(() => []);
+    await this.#take(leases.filter(({ ID }) => !driver.holds(ID)));
+  }
+}
+
+function loggerOf(log: ServingOptions["log"]): Logger {
+  const at = (level: Level) => (text: unknown, fields: unknown) => {
+    const { stack } = (fields ?? {}) as { readonly stack?: string };
+    log(level, stack === undefined ? String(text) : `${String(text)}\n  ${stack}`);
+  };
+  return { debug: () => undefined, info: at("info"), warn: at("warn"), error: at("error") };
+}

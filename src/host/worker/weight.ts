@@ -1,0 +1,23 @@
+/**
+ * What a value counts for in the memory of a host. Its length is not enough: parsed, each `{},` takes twenty times as much.
+ */
+import { SlctError } from "../../../sdk/values/errors.js";
+
+const [brace, bracket, comma] = [0x7b, 0x5b, 0x2c];
+const containerWeight = 40;
+const itemWeight = 4;
+
+export function weightOf(json: string): number {
+  let weight = json.length;
+  for (let at = 0; at < json.length; at++) {
+    const code = json.charCodeAt(at);
+    if (code === comma) weight += itemWeight;
+    else if (code === brace || code === bracket) weight += containerWeight;
+  }
+  return weight;
+}
+
+export function tooLarge(id: string, weightMax: number): SlctError {
+  const size = `run ${id} needs more than the ${Math.floor(weightMax / 2 ** 20)} MiB that a host keeps for one run`;
+  return new SlctError("too_large", `${size}. Use a loop or children, or give the host more memory`);
+}

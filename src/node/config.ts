@@ -1,0 +1,412 @@
+/**
+ * The configuration of a node, read once at its start from flags and `SLCT_*` variables. Flags win.
+ *
+ * One message lists everything that is wrong, and contains no secret. The options themselves are in src/node/options.ts.
+ */
+import { readFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import type { ApiLimits } from "../../api/rules.js";
+import { resolve, sep } from "node:path";
+import type { BackupTarget } from "../../cluster/backup/uploader.js";
+import type { NodeConfig, Protection } from "../../cluster/config.js";
+import { ownValuesName } from "../../cluster/disk/directory.js";
+import type { ValuesTarget } from "../../cluster/values/value-store.js";
+import { parseAllow } from "../../cluster/callbacks/guard.js";
+import { urlHost } from "../../api/wire/addresses.js";
+import { entryBytesMax } from "../../cluster/codec.js";
+import { folderOf, openObjectStore } from "../../cluster/object-store/open.js";
+import { nearest } from "../../protocol/near.js";
+import { readBackupKeys } from "./backup-keys.js";
+import { SecretError, type Option } from "./option-kinds.js";
+import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
+
+export interface Config {
+  readonly node: NodeConfig;
+  readonly api: ApiConfig;
+  /** Absent: no continuous backup. */
+  readonly backup?: BackupTarget;
+  /** Absent: no store for large values. */
+  readonly largeValues?: ValuesTarget;
+  readonly logLevel: Values["logLevel"];
+  readonly logFormat: Values["logFormat"];
+  /** Values that the node lowers or ignores, for its log. */
+  readonly warnings: readonly string[];
+}
+
+export interface ApiConfig {
+  readonly host: string;
+  readonly port: number;
+  readonly limits: ApiLimits;
+  readonly allowHosts: readonly string[];
+  readonly tokensFile?: string;
+  /** Files of the certificate and its key. Absent: plain HTTP. */
+  readonly tls?: readonly [cert: string, key: string];
+  /** How long a node that a balancer watches goes on after SIGTERM. */
+  readonly drainMs: number;
+  /** 0: the node runs no host. */
+  readonly hostSessions: number;
+  readonly hostMemory: number;
+}
+
+/** `message` lists all problems, one per line. */
+export class ConfigError extends Error {
+  override readonly name = "ConfigError";
+  readonly problems: readonly string[];
+
+  constructor(problems: readonly string[]) {
+    super(["the configuration is wrong:", ...problems.map((problem) => `  ${problem}`)].join("\n"));
+    this.problems = problems;
+  }
+}
+
+const names = Object.keys(options) as OptionName[];
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** @throws ConfigError with all problems at once */
+export function parseConfig(source: { readonly argv: readonly string[]; readonly env: Variables }): Config {
+  const problems: string[] = [];
+  const variables = readVariables(source.env, new Set(names.map(variableOf)), problems);
+  const flags = readFlags(source.argv, new Map(names.map((name) => [flagOf(name), options[name]])), problems);
+  const values: Record<string, unknown> = {};
+  for (const name of names) {
+    const option: Option<unknown> = options[name];
+    const given = flags.get(flagOf(name)) ?? variables.get(variableOf(name));
+    const { written, spelling } = given ?? { written: option.default, spelling: `--${flagOf(name)}` };
+    if (written !== undefined) values[name] = readOption(option, { written, spelling }, problems);
+    else if (!given) problems.push(`--${flagOf(name)} (or ${variableOf(name)}) is missing: ${option.about}`);
+  }
+  readSecretsFile(values, problems);
+  const backup = readBackup(values, source.env, problems);
+  const largeValues = readLargeValues(values, source.env, problems);
+  problems.push(...contradictions(values));
+  if (problems.length > 0) throw new ConfigError(problems);
+  const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
+  // Release 0.1.0 had only `--attempts-max`, for callbacks too.
+  const areCounted = isGiven("attemptsMax") && !isGiven("callbackRetryMs");
+  const config = assemble(values as Values, areCounted);
+  const node = { ...config.node, protection: protectionOf(values as Values, isGiven) };
+  return { ...config, node, ...(backup && { backup }), ...(largeValues && { largeValues }) };
+}
+
+function protectionOf(values: Values, isGiven: (name: OptionName) => boolean): Protection {
+  const { retentionMs, requestMemoryMs, backupTo, backupKeyFile, valuesTo, dataDir } = values;
+  // A restore may run in another working directory.
+  const absolute = (url = "") => (url.startsWith("file:") ? `file:${folderOf(url)}` : url);
+  const isLocal = absolute(valuesTo) === localValuesOf(dataDir);
+  return {
+    ...(isGiven("retentionMs") && { retentionMs }),
+    ...(isGiven("requestMemoryMs") && { requestMemoryMs }),
+    ...(isGiven("backupKeep") && { backupKeepMs: values.backupKeep }),
+    ...(isGiven("valuesKeep") && { valuesKeepMs: values.valuesKeep }),
+    ...(isGiven("backupTo") && { backupTo: absolute(backupTo) }),
+    ...(isGiven("backupKeyFile") && backupTo && { backupKeyFile: backupKeyFile ? resolve(backupKeyFile) : "" }),
+    ...(isGiven("valuesTo") && { valuesTo: isLocal ? "" : absolute(valuesTo) }),
+  };
+}
+
+/** The URL of the large values in a data directory. */
+export function localValuesOf(dataDir: string): string {
+  return `file:${resolve(dataDir, ownValuesName)}`;
+}
+
+/** Reads the keys of callbacks, if they are in a file. */
+function readSecretsFile(values: Partial<Values>, problems: string[]): void {
+  const { callbackSecretsFile: file, callbackSecrets = [] } = values;
+  if (file === undefined) return;
+  const spelling = "--callback-secrets-file";
+  if (callbackSecrets.length > 0) problems.push(`${spelling} and --callback-secrets are both given`);
+  try {
+    const secrets = readOption(options.callbackSecrets, { written: readFileSync(file, "utf8"), spelling }, problems);
+    Object.assign(values, { callbackSecrets: secrets });
+  } catch (error) {
+    problems.push(`${spelling} cannot be read: ${(error as Error).message}`);
+  }
+}
+
+/** Reads the keys of the backup. It makes no request to the store: a node starts also while that is down. */
+function readBackup(values: Partial<Values>, env: Variables, problems: string[]): BackupTarget | undefined {
+  const { backupTo, backupKeyFile, backupIntervalMs: intervalMs = 0, backupKeep: keepMs = 0 } = values;
+  if (backupTo === undefined) return undefined;
+  const attempt = <T>(flag: string, read: () => T): T | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      return void problems.push(`${flag}: ${(error as Error).message}`);
+    }
+  };
+  const objects = attempt("--backup-to", () => openObjectStore(backupTo, env));
+  const isInside = objects?.url.startsWith("file:") && isWithin(folderOf(backupTo), values.dataDir);
+  if (isInside) problems.push("--backup-to is inside --data-dir, and would be lost with it: name another disk");
+  const keys = attempt("--backup-key-file", () => readBackupKeys(backupKeyFile));
+  return objects && keys && { objects, keys, intervalMs, keepMs };
+}
+
+function isWithin(path: string, dir: string | undefined): boolean {
+  return dir !== undefined && (path + sep).startsWith(resolve(dir) + sep);
+}
+
+/** It makes no request to the store either. */
+function readLargeValues(values: Partial<Values>, env: Variables, problems: string[]): ValuesTarget | undefined {
+  const { valuesTo, valuesKeep: keepMs = 0, dataDir = "" } = values;
+  if (valuesTo === undefined) return undefined;
+  try {
+    const named = openObjectStore(valuesTo, env);
+    const local = openObjectStore(localValuesOf(dataDir), env);
+    const isLocal = valuesTo.startsWith("file:") && folderOf(valuesTo) === folderOf(local.url);
+    return { stores: isLocal ? [local] : [named, local], local, keepMs };
+  } catch (error) {
+    return void problems.push(`--values-to: ${(error as Error).message}`);
+  }
+}
+
+/** Options for data that go into one log entry. A larger value is allowed, as in earlier versions, but has no effect. */
+const entryOptions = ["bodyBytesMax", "callbackResponseBytesMax"] as const;
+
+function warningsOf(values: Values): string[] {
+  const lowered = entryOptions
+    .filter((name) => values[name] > entryBytesMax)
+    .map((name) => `--${flagOf(name)} is ${values[name]}, but an entry of the log has at most ${entryBytesMax} bytes`);
+  const ignored = values.ingressWorkers > 0 ? ["--ingress-workers has no effect: the node serves HTTP itself"] : [];
+  const isKeyUnused = values.backupKeyFile !== undefined && values.backupTo === undefined;
+  return [...lowered, ...ignored, ...(isKeyUnused ? ["--backup-key-file has no effect without --backup-to"] : [])];
+}
+
+/** Problems between values. A value that is wrong itself is absent here, and reported already. */
+function contradictions(values: Partial<Values>): string[] {
+  const ids = values.members?.map(({ id }) => id) ?? [];
+  const peers = values.members?.map(({ peer }) => peer) ?? [];
+  const above = (low: OptionName, high: OptionName, factor = 1) => {
+    const [a, b] = [values[low], values[high]];
+    if (typeof a !== "number" || typeof b !== "number" || a * factor <= b) return [];
+    return [
+      `--${flagOf(high)} (${b}) must be at least ${factor === 1 ? "" : `${factor} times `}--${flagOf(low)} (${a})`,
+    ];
+  };
+  const unless = (fine: boolean, problem: string) => (fine ? [] : [problem]);
+  const { callbackTimeoutMs = 0, callbackLeaseMs = Infinity, callbackSlots, callbackSecrets, id } = values;
+  return [
+    ...above("tickMs", "heartbeatMs"),
+    ...above("heartbeatMs", "electionTimeoutMs", 4),
+    ...above("bodyBytesSoft", "bodyBytesMax"),
+    ...above("callbackBackoffMs", "callbackBackoffMaxMs"),
+    ...unless(
+      callbackTimeoutMs < callbackLeaseMs,
+      `--callback-timeout-ms (${callbackTimeoutMs}) must be below --callback-lease-ms (${callbackLeaseMs})`,
+    ),
+    ...unless(
+      callbackSlots === undefined || callbackSlots === 0 || callbackSecrets?.length !== 0,
+      "--callback-secrets (or SLCT_CALLBACK_SECRETS) is missing: callbacks are signed; --callback-slots 0 turns them off",
+    ),
+    ...unless(
+      (values.tlsCert === undefined) === (values.tlsKey === undefined),
+      "--tls-cert and --tls-key belong together",
+    ),
+    ...unless(
+      values.peerTls !== "require" || values.peerKeyFile !== undefined,
+      "--peer-key-file is missing: --peer-tls require needs a key",
+    ),
+    ...destinationProblems(values.callbackAllow ?? []),
+    ...unless(values.join !== true || ids.length > 0, "--members must name this node when it joins: its addresses"),
+    ...unless(new Set(ids).size === ids.length, "--members names an ID twice"),
+    ...unless(new Set(peers).size === peers.length, "--members names a peer address twice"),
+    ...unless(
+      ids.length === 0 || id === undefined || ids.includes(id),
+      `--members does not name this node, ${JSON.stringify(id)}`,
+    ),
+  ];
+}
+
+function destinationProblems(callbackAllow: readonly string[]): string[] {
+  return callbackAllow.flatMap((destination) => {
+    try {
+      parseAllow([destination]);
+      return [];
+    } catch {
+      return `--callback-allow must be a list of hosts, IP addresses and networks, without ports; ${JSON.stringify(destination)} is none`;
+    }
+  });
+}
+
+function assemble(values: Values, areCallbacksCounted: boolean): Config {
+  const { id, port } = values;
+  const host = values.host.replace(/^\[(.*)\]$/, "$1");
+  const scheme = values.tlsCert === undefined ? "http" : "https";
+  const alone = { id, peer: "127.0.0.1:0", api: `${scheme}://${urlHost(host)}:${port}` };
+  const ticks = (ms: number) => Math.ceil(ms / values.tickMs);
+  return {
+    node: {
+      ...pick(values, [
+        "id",
+        "clusterId",
+        "dataDir",
+        "tickMs",
+        "requestTimeoutMs",
+        "leaderGraceMs",
+        "proposalsMax",
+        "proposalBytesMax",
+        "join",
+        "founding",
+        "waitsMax",
+        "logSegmentBytes",
+        "logTailBytes",
+        "overlayBytesMax",
+        "diskFreeMin",
+        "eventsMax",
+        "clusterVersionMax",
+        "peerListen",
+        "peerKeyFile",
+        "peerTls",
+      ]),
+      members: values.members.length === 0 ? [alone] : values.members,
+      electionTicks: ticks(values.electionTimeoutMs),
+      heartbeatTicks: ticks(values.heartbeatMs),
+      settings: {
+        ...pick(values, ["attemptsMax", "retentionMs", "requestMemoryMs", "selectsMax", "callbackLeaseMs"]),
+        callbackRetryMs: areCallbacksCounted ? null : values.callbackRetryMs,
+      },
+      callback: callbackOf(values),
+      isOpen: values.tokensFile === undefined && !values.open && !isLoopback(host),
+    },
+    api: {
+      host,
+      port,
+      allowHosts: values.allowHost,
+      ...(values.tlsCert !== undefined && { tls: [values.tlsCert, values.tlsKey ?? ""] }),
+      ...(values.tokensFile !== undefined && { tokensFile: values.tokensFile }),
+      ...pick(values, ["drainMs", "hostSessions", "hostMemory"]),
+      limits: {
+        ...pick(values, [
+          "bodyBytesSoft",
+          "idBytesMax",
+          "jsonDepthMax",
+          "jsonValuesMax",
+          "selectsMax",
+          "casesMax",
+          "headersMax",
+          "headerBytesMax",
+          "receiveTimeoutMs",
+          "waitMaxMs",
+          "keepAliveMs",
+        ]),
+        bodyBytesMax: Math.min(values.bodyBytesMax, entryBytesMax),
+      },
+    },
+    logLevel: values.logLevel,
+    logFormat: values.logFormat,
+    warnings: warningsOf(values),
+  };
+}
+
+function isLoopback(host: string): boolean {
+  return host === "localhost" || host === "::1" || host.startsWith("127.");
+}
+
+function callbackOf(values: Values): NodeConfig["callback"] {
+  return {
+    slots: values.callbackSlots,
+    urlSlots: values.callbackUrlSlots,
+    timeoutMs: values.callbackTimeoutMs,
+    responseBytesMax: Math.min(values.callbackResponseBytesMax, entryBytesMax),
+    allow: values.callbackAllow,
+    secrets: values.callbackSecrets,
+    backoffMs: {
+      first: values.callbackBackoffMs,
+      max: values.callbackBackoffMaxMs,
+      factor: values.callbackBackoffFactor,
+      jitter: values.callbackJitter,
+    },
+  };
+}
+
+function pick<K extends OptionName>(values: Values, chosen: readonly K[]): Pick<Values, K> {
+  return Object.fromEntries(chosen.map((name) => [name, values[name]])) as Pick<Values, K>;
+}
+
+interface Written {
+  /** Undefined if the flag has no value. This is already reported. */
+  readonly written: string | undefined;
+  /** The flag or variable as the user wrote it, for messages. */
+  readonly spelling: string;
+}
+
+/** For clients. A program may start a node and use it. */
+const clientVariables: ReadonlySet<string> = new Set(["SLCT_TOKEN", "SLCT_ENDPOINTS", "SLCT_CONTEXT"]);
+
+type Declared = ReadonlyMap<string, Pick<Option<unknown>, "bare">>;
+
+/** @param declared options by flag, without `--` */
+function readFlags(argv: readonly string[], declared: Declared, problems: string[]): Map<string, Written> {
+  const { tokens } = parseArgs({
+    args: [...argv],
+    options: Object.fromEntries([...declared].map(([flag, { bare }]) => [flag, { type: bare ? "boolean" : "string" }])),
+    strict: false,
+    allowPositionals: true,
+    tokens: true,
+  });
+  const flags = new Map<string, Written>();
+  for (const token of tokens) {
+    if (token.kind === "positional") problems.push(`${shown(token.value)} belongs to no flag`);
+    if (token.kind !== "option") continue;
+    const { name, rawName, value } = token;
+    const option = declared.get(name);
+    if (option === undefined) problems.push(`${rawName} is not a known flag${hint(name, declared.keys(), "--")}`);
+    else if (flags.has(name)) problems.push(`${rawName} is given twice`);
+    else if (value === undefined && !option.bare) problems.push(`${rawName} has no value`);
+    if (option !== undefined)
+      flags.set(name, { written: value ?? (option.bare ? "yes" : undefined), spelling: rawName });
+  }
+  return flags;
+}
+
+/** @param known names of variables */
+function readVariables(
+  env: Readonly<Record<string, string | undefined>>,
+  known: ReadonlySet<string>,
+  problems: string[],
+): Map<string, Written> {
+  const variables = new Map<string, Written>();
+  for (const [variable, value] of Object.entries(env)) {
+    const isOther = clientVariables.has(variable) || isOfKubernetes(variable, value ?? "");
+    if (!variable.startsWith("SLCT_") || value === undefined || isOther) continue;
+    if (known.has(variable)) variables.set(variable, { written: value, spelling: variable });
+    else problems.push(`${variable} is not a known variable${hint(variable, known, "")}`);
+  }
+  return variables;
+}
+
+/** The value of an option; undefined if it is invalid. */
+function readOption<T>(
+  option: Option<T>,
+  { written, spelling }: { readonly written: string; readonly spelling: string },
+  problems: string[],
+): T | undefined {
+  try {
+    return option.read(written);
+  } catch (error) {
+    const given = written === "" || error instanceof SecretError ? "" : `; it is ${shown(written)}`;
+    // Docker does not remove quotes in an --env-file.
+    const quotes = /^(["']).*\1$/s.test(written) ? "; remove the quotes around it" : "";
+    problems.push(`${spelling} must be ${(error as Error).message}${given}${quotes}`);
+    return undefined;
+  }
+}
+
+/**
+ * Kubernetes sets variables for all services of a namespace in each pod. Those of a service `slct` or `slct-…` also begin
+ * with SLCT_: SLCT_SERVICE_HOST, SLCT_PORT=tcp://…, SLCT_PORT_8081_TCP_ADDR.
+ */
+function isOfKubernetes(variable: string, value: string): boolean {
+  if (/_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(variable)) return true;
+  return variable.endsWith("_PORT") && /^(tcp|udp|sctp):\/\//.test(value);
+}
+
+function hint(name: string, known: Iterable<string>, before: string): string {
+  const right = nearest(name, known);
+  return right === undefined ? "" : `; use ${before}${right}`;
+}
+
+/** Hides secrets, because a user may have written one in the wrong place. */
+function shown(written: string): string {
+  return JSON.stringify(written.replace(/whsec_[^\s,"']+/g, "whsec_…"));
+}

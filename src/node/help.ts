@@ -1,0 +1,70 @@
+/**
+ * The table of options, for `--help` and for docs/configuration.md.
+ */
+import { join } from "node:path";
+import type { Option } from "./option-kinds.js";
+import { flagOf, options, variableOf, type OptionName } from "./options.js";
+
+const names = Object.keys(options) as OptionName[];
+
+function isRequired(option: Option<unknown>): boolean {
+  return option.default === undefined || option.isNeeded === true;
+}
+
+// ------------------------------------------------------------------------------------------------------------ pages
+
+/** The text of `--help`. */
+export function helpText(): string {
+  const rows = names.map((name) => {
+    const option: Option<unknown> = options[name];
+    return [
+      `--${flagOf(name)}`,
+      isRequired(option) ? "(required)" : option.default || "(none)",
+      option.unit,
+      // Links are for the page only.
+      option.about.replace(/\[(.+?)\]\(.+?\)/g, "$1"),
+    ];
+  });
+  const widths = [0, 1, 2].map((column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  "));
+  return [
+    "With flags, slct runs one node. Each is also an environment variable (--tick-ms: SLCT_TICK_MS); flags win.",
+    "--settings FILE reads the variables from a file such as slct.env. All commands: slct --help",
+    "",
+    ...lines,
+    "",
+  ].join("\n");
+}
+
+/** The text of docs/configuration.md. */
+export function configurationPage(): string {
+  const rows = names.map((name) => {
+    const option: Option<unknown> = options[name];
+    const value = isRequired(option) ? "required" : option.default === "" ? "none" : `\`${option.default}\``;
+    return `| \`--${flagOf(name)}\` | \`${variableOf(name)}\` | ${value} | ${option.unit} | ${option.about} |`;
+  });
+  return [
+    "# Configuration",
+    "",
+    "This page lists the options of a node. It is generated from `src/node/options.ts`, and `slct serve --help` prints the same table.",
+    "",
+    "A node reads its options once, at its start. A flag overrides the file of `--settings`, which overrides the environment.",
+    "If an option is wrong, the node lists all problems and exits with 78. `slct check` tests the options without starting a node.",
+    "",
+    "- Separate the items of a list by commas or white space.",
+    "- In the file of `--settings`, each line is `NAME=value`, with the quotes and comments of a shell. Nothing is expanded.",
+    "  Variables of Node.js itself, such as `NODE_OPTIONS`, must be in the environment.",
+    "- The cluster uses the leader's values of these options, so give all nodes the same ones: `--retention-ms`,",
+    "  `--attempts-max`, `--request-memory-ms`, `--selects-max`, `--callback-lease-ms` and `--callback-retry-ms`.",
+    "- A node ignores the variables that Kubernetes makes for a service named `slct` or `slct-…`, such as `SLCT_PORT=tcp://…`.",
+    "- Before you change the times of elections, read [leaders, stalls and clocks](operations.md#leaders-stalls-and-clocks).",
+    "",
+    "| flag | variable | default | unit | meaning |",
+    "|---|---|---|---|---|",
+    ...rows,
+    "",
+  ].join("\n");
+}
+
+/** The file that {@link configurationPage} is written to, below the root of the repository. */
+export const configurationFile = join("docs", "configuration.md");

@@ -1,0 +1,160 @@
+/**
+ * Composition root: reads the configuration, starts the node and the API, and handles signals.
+ *
+ * Exit codes: 0 after SIGTERM or SIGINT, and after the node was removed from the cluster; 70 after a failed start, a
+ * storage error or a broken invariant; 78 for a wrong configuration. Log lines go to stderr.
+ */
+import { readFileSync } from "node:fs";
+import type { Logger } from "pino";
+import { Registry } from "prom-client";
+import { urlHost } from "../../api/wire/addresses.js";
+import { translated } from "../../api/earlier/limits.js";
+import { checkNewFields } from "../../api/features.js";
+import { withRunTraits } from "../../api/runs/traits.js";
+import { forWorker } from "../../api/restored.js";
+import { parseReturned, renderHandOut } from "../../api/wire/callback.js";
+import type { NodeHooks, OpenLinks } from "../../cluster/assemble.js";
+import { createCallbackCheck } from "../../cluster/callbacks/guard.js";
+import type { ValueStore } from "../../cluster/node.js";
+import type { RestartingNode } from "../../cluster/restarting-node.js";
+import { serveNode, StartError } from "../../cluster/start.js";
+import { openValueStore } from "../../cluster/values/value-store.js";
+import { ConfigError, parseConfig, type Config } from "./config.js";
+import { Credentials, measureCertificate } from "./credentials.js";
+import { helpText } from "./help.js";
+import { withMountChecks, type Guarded } from "./mounted-folders.js";
+import { openLog, stopOn, type LogListener } from "./process.js";
+import { idleSignals, onSignal } from "./signals.js";
+import { serveApi } from "./serve-api.js";
+import { parseSettings } from "./settings-file.js";
+import { drain, shutDown } from "./shutdown.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
+
+const exitConfig = 78;
+
+const packageFile = new URL("../../../package.json", import.meta.url);
+const { version } = JSON.parse(readFileSync(packageFile, "utf8")) as { version: string };
+
+/** Moves `--settings FILE` from the arguments into the environment. */
+function takeSettings(): void {
+  const at = process.argv.findIndex((word) => /^--settings(=|$)/.test(word));
+  if (at === -1) return;
+  const [flag = ""] = process.argv.splice(at, 1);
+  const [file = ""] = flag.includes("=") ? [flag.replace("--settings=", "")] : process.argv.splice(at, 1);
+  try {
+    Object.assign(process.env, parseSettings(readFileSync(file, "utf8")).variables);
+  } catch (error) {
+    process.stderr.write(hideSecrets(`--settings ${file}: ${(error as Error).message}\n`));
+    process.exit(exitConfig);
+  }
+}
+
+function readConfig(): Config {
+  takeSettings();
+  const argv = process.argv.slice(2);
+  try {
+    return parseConfig({ argv, env: process.env });
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const help = argv.length === 0 ? "\nTo try slct: slct dev. All commands: slct --help\n" : "";
+    process.stderr.write(`${hideSecrets(error.message)}\n${help}`);
+    process.exit(exitConfig);
+  }
+}
+
+/** What an embedded node does in another way. */
+export interface Embedding {
+  readonly openLinks?: OpenLinks;
+  readonly audits?: boolean;
+  readonly onStopping?: () => void;
+  readonly onLog?: LogListener;
+}
+
+/** Begins the normal shutdown. */
+type Stop = (reason: string) => void;
+
+async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) => never, how: Embedding): Promise<Stop> {
+  const registry = new Registry();
+  const rules = { limits: config.api.limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
+  const credentials = new Credentials(config.api, logger);
+  const { tokens } = credentials;
+  measureCertificate(registry, credentials);
+  const removal = new AbortController();
+  const hooks: NodeHooks = {
+    version,
+    logger,
+    registry,
+    onFatal,
+    backup: config.backup,
+    largeValues: config.largeValues,
+    files: () => credentials.status(),
+    render: (handOut, restore) => {
+      tokens.checkCall(handOut.state);
+      return renderHandOut(forWorker(handOut, restore));
+    },
+    onRemoved: () => removal.abort(),
+    parseReturned: async (state, body) => {
+      const [command, node] = [parseReturned(state, body, rules), await starting];
+      await checkNewFields(node, command);
+      const { clusterVersion } = node;
+      return tokens.checkAnswer(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);
+    },
+  };
+  const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
+  const node = await starting;
+  config.makeFolders();
+  const memberUrl = (id: string) => node.memberUrl(id);
+  const { clusterId } = config.node;
+  const values = valueStoreOf(node, config);
+  const options = { ...rules, logger, registry, memberUrl, values, clusterId, audits: how.audits };
+  const listener = await serveApi(node, config.api, credentials, options);
+  const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
+  logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
+
+  const hurry = new AbortController();
+  let stopping = false;
+  const stop = (reason: string) => {
+    if (stopping) return hurry.abort();
+    stopping = true;
+    how.onStopping?.();
+    logger.info({ event: "stopping", reason }, "stopping");
+    // SIGINT comes from a person at a terminal, who does not want to wait for a load balancer.
+    const drained = reason === "SIGTERM" ? drain(listener, config.api.drainMs, hurry.signal) : Promise.resolve();
+    void drained.then(() => shutDown(listener, node, logger)).then(() => process.exit(0), onFatal);
+  };
+  onSignal(stop);
+  const leave = () => stop("removed from the cluster");
+  if (removal.signal.aborted) leave();
+  else removal.signal.addEventListener("abort", leave);
+  // A node that the cluster script started has an IPC channel. It stops when the script has ended.
+  process.on("disconnect", () => stop("parent is gone"));
+  return stop;
+}
+
+function valueStoreOf(node: RestartingNode, { largeValues, node: { clusterId } }: Config): ValueStore | undefined {
+  if (largeValues === undefined) return undefined;
+  const owner = () => ({ clusterId, mark: node.mark });
+  const store = openValueStore({ stores: largeValues.stores, owner, nowMs: () => node.nowMs() });
+  return { ...store, sweep: (isDryRun) => node.sweepValues(isDryRun) };
+}
+
+/** Runs a node with the flags and variables of this process. Resolves when it serves, or has printed its help. */
+export async function runProgram(how: Embedding = {}): Promise<Stop | undefined> {
+  process.umask(0o077);
+  const argv = process.argv.slice(2);
+  if (argv.includes("--help") || argv[0] === "-h") return void process.stdout.write(helpText());
+  if (argv.includes("--version")) return void process.stdout.write(`${version}\n`);
+  const config = withMountChecks(readConfig(), true);
+  const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat, how.onLog);
+  const onFatal = stopOn(logger, "the node stops");
+  for (const signal of idleSignals)
+    process.on(signal, () =>
+      logger.info({ event: "signal", signal }, `${signal} is not needed: changed files are read within a second`),
+    );
+  for (const warning of config.warnings) logger.warn({ event: "configuration" }, warning);
+  return run(config, logger, onFatal, how).catch((error: unknown) => {
+    if (!(error instanceof StartError)) return onFatal(error);
+    logger.fatal({ event: "configuration" }, hideSecrets(error.message));
+    process.exit(exitConfig);
+  });
+}

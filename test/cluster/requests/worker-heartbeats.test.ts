@@ -1,0 +1,156 @@
+import { setImmediate as turn } from "node:timers/promises";
+import { describe, expect, test } from "vitest";
+import { newestVersion } from "../../../protocol/frozen/features.js";
+import { Pulses, watchedMax } from "../../../cluster/requests/worker-heartbeats.js";
+import { SlctError } from "../../../protocol/errors.js";
+import type { Pulse } from "../../../protocol/worker-heartbeat.js";
+import { keys } from "../../../select/keys.js";
+import type { State } from "../../../select/types.js";
+import { Engine } from "../engine.js";
+
+const w: Pulse = { worker: "w", prefixes: [""] };
+const [ofA, ofB] = [
+  { ...w, prefixes: ["a/"] },
+  { ...w, prefixes: ["b/"] },
+];
+
+/** The worker `w` holds `a/1` and `b/1`, and another one `a/2`. */
+function open(version = newestVersion, first = w) {
+  const engine = new Engine(version);
+  const world = { readMs: 0, told: [] as string[], errors: 0 };
+  const pulses = new Pulses({
+    store: { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
+    time: { nowMs: () => engine.nowMs },
+    tell: (told) => world.told.push(...told.map(({ worker }) => worker)),
+    fresh: () => Promise.resolve(void (engine.nowMs += world.readMs)),
+    submit: engine.submit,
+    onError: () => world.errors++,
+  });
+  const ids: string[] = [];
+  const hold = (id: string, worker: string) => {
+    ids.push(id);
+    void engine.submit({ kind: "put", id, digest: id, selects: [] });
+    void engine.submit({ kind: "lock", id, forMs: 600_000, worker });
+  };
+  hold("a/1", "w");
+  hold("a/2", "other");
+  hold("b/1", "w");
+  /** Lets time pass. Returns the states whose lease is over. */
+  const after = async (ms: number) => {
+    for (let left = ms; left > 0; left -= 50) {
+      engine.nowMs += 50;
+      pulses.sweep();
+      await turn();
+    }
+    return ids.filter((id) => ((engine.get(keys.state(id)) as State).lock?.untilMs ?? 0) <= engine.nowMs);
+  };
+  pulses.hear(first);
+  return { engine, pulses, world, hold, after };
+}
+
+test("a worker loses its leases 3.5 s after its last pulse", async () => {
+  const { pulses, world, after } = open();
+  expect(await after(3000)).toEqual([]);
+  pulses.hear(w);
+  expect(await after(3200)).toEqual([]);
+  expect(await after(300)).toEqual(["a/1", "b/1"]);
+  expect(world).toMatchObject({ told: ["w", "w"], errors: 0 });
+});
+
+test("or 2 s after it, if the connection of that pulse was closed", async () => {
+  const { pulses, after } = open();
+  expect(await after(500)).toEqual([]);
+  pulses.onHangUp(w);
+  expect(await after(1200)).toEqual([]);
+  expect(await after(300)).toEqual(["a/1", "b/1"]);
+});
+
+test.each<[string, (pulses: Pulses) => unknown]>([
+  ["a pulse after it", (pulses) => (pulses.onHangUp(w), pulses.hear(w))],
+  ["a pulse elsewhere after it", (pulses) => (pulses.onHangUp(w), pulses.onHeardElsewhere([w]))],
+  ["a pulse elsewhere before it", (pulses) => (pulses.onHeardElsewhere([w]), pulses.onHangUp(w))],
+])("a closed connection means nothing with %s", async (_, happen) => {
+  const { pulses, after } = open();
+  happen(pulses);
+  expect(await after(3200)).toEqual([]);
+});
+
+test("also many, and those that its poll gets meanwhile", async () => {
+  const { hold, after } = open();
+  for (let n = 0; n < 250; n++) hold(`c/${n}`, "w");
+  expect(await after(3500)).toHaveLength(252);
+  hold("late", "w");
+  expect(await after(250)).toContain("late");
+});
+
+test("but only those that the token of the pulse may write", async () => {
+  const { after } = open(newestVersion, ofB);
+  expect(await after(3500)).toEqual(["b/1"]);
+});
+
+describe.for<[string, (pulses: Pulses, pulse: Pulse) => void]>([
+  ["here", (pulses, pulse) => pulses.hear(pulse)],
+  ["at another node", (pulses, pulse) => pulses.onHeardElsewhere([pulse])],
+])("pulses of the same name with another token, %s,", ([, hear]) => {
+  test.for<[string, Pulse, Pulse, string[]]>([
+    ["do not keep the leases of a dead worker of another team", ofB, ofA, ["b/1"]],
+    ["keep their own when a worker with a wider token dies", w, ofA, ["b/1"]],
+    ["keep all that they may hold", ofB, w, []],
+  ])("%s", async ([, dead, alive, ended]) => {
+    const { pulses, after } = open(newestVersion, dead);
+    for (let seconds = 0; seconds < 6; seconds++) await after(1000).then(() => hear(pulses, alive));
+    expect(await after(0)).toEqual(ended);
+  });
+});
+
+test("a closed connection counts only for the token of its pulses", async () => {
+  const { pulses, after } = open(newestVersion, ofB);
+  pulses.hear(ofA);
+  pulses.onHangUp(ofA);
+  expect(await after(2500)).toEqual(["a/1"]);
+});
+
+test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
+  ["its pulses go to another node", ({ pulses }) => [1, 2].forEach(() => pulses.onHeardElsewhere([w]))],
+  ["this node stops", ({ pulses }) => pulses.close()],
+  ["the leader answers late", ({ world }) => (world.readMs = 1500)],
+])("it keeps them if %s", async (_, happen) => {
+  const opened = open();
+  happen(opened);
+  expect(await opened.after(10_000)).toEqual([]);
+});
+
+test("a single pulse at another node, which may be a late one, does not end the watch", async () => {
+  const { pulses, after } = open();
+  await after(1000);
+  pulses.onHeardElsewhere([w]);
+  expect([await after(3200), await after(300)]).toEqual([[], ["a/1", "b/1"]]);
+});
+
+test("a stall of the node is no silence of the worker", async () => {
+  const { engine, after } = open();
+  engine.nowMs += 60_000;
+  expect(await after(3000)).toEqual([]);
+});
+
+test("after an outage the silence is counted again", async () => {
+  const { engine, world, after } = open();
+  engine.outage = new SlctError("no_leader", "none");
+  await after(3500);
+  engine.outage = undefined;
+  expect([await after(2500), await after(1000), world.errors]).toEqual([[], ["a/1", "b/1"], 1]);
+});
+
+test("under cluster version 1 no frame is sent", async () => {
+  const { world, after } = open(1);
+  expect([await after(5000), world.told]).toEqual([[], []]);
+});
+
+test("workers beyond the limit are refused until silent ones are forgotten", async () => {
+  const { pulses, after } = open();
+  for (let n = 1; n < watchedMax; n++) pulses.hear({ ...w, worker: `w${n}` });
+  pulses.hear(w);
+  expect(() => pulses.hear({ ...w, worker: "new" })).toThrow(/watches 10000 workers/);
+  await after(3500);
+  expect(() => pulses.hear({ ...w, worker: "new" })).not.toThrow();
+});

@@ -1,0 +1,147 @@
+/**
+ * What becomes of the other threads of a process when it fails or is cancelled: they stop before anything is undone.
+ */
+import { beforeEach, expect, test } from "vitest";
+import type { createClient } from "../../../sdk/client.js";
+import type * as sdk from "../../../sdk/sdk.js";
+import { activity, Failure, implement, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
+import { failureOf, until } from "../cluster-fixture.js";
+
+const path = new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href;
+const released = (await import(path)) as typeof sdk & { readonly createClient: typeof createClient };
+
+/** What happened outside of the processes, in order. */
+let log: string[] = [];
+beforeEach(() => void (log = []));
+const note = (p: ProcessContext, what: string) => p.step(what, () => void log.push(what));
+
+/** Fails at once, and undoes that for two hours. What it shares `p` with would go on for an hour. */
+async function failing(p: ProcessContext): Promise<void> {
+  p.defer(async () => {
+    await p.sleep("1h");
+    await note(p, "undo");
+    await p.sleep("1h");
+    await note(p, "undone");
+  });
+  void p.go(async (p) => {
+    await p.sleep("20m");
+    await note(p, "charge");
+    await p.sleep("1 day");
+  });
+  const shipping = async () => {
+    await p.sleep("30m");
+    await note(p, "ship");
+    await p.sleep("20m");
+    await note(p, "bill");
+  };
+  const reserving = p.step("reserve", () => {
+    throw new Failure("no stock", { code: "sold_out" });
+  });
+  await Promise.all([shipping(), reserving]);
+}
+
+test.each<{ workers: ["old" | "new", number][]; logged: string }>([
+  {
+    workers: [
+      ["old", 10],
+      ["new", 200],
+    ],
+    logged: "charge, ship, bill, undo, undone",
+  },
+  {
+    workers: [
+      ["old", 40],
+      ["new", 200],
+    ],
+    logged: "charge, ship, bill, undo, undone",
+  },
+  {
+    workers: [
+      ["old", 70],
+      ["new", 200],
+    ],
+    logged: "charge, ship, bill, undo, undone",
+  },
+  { workers: [["new", 200]], logged: "undo, undone" },
+  // The old worker starts the threads again.
+  {
+    workers: [
+      ["new", 10],
+      ["old", 75],
+      ["new", 200],
+    ],
+    logged: "undo, charge, undone",
+  },
+])("undoing that began with release 0.1.0 goes on as there: $workers", async ({ workers, logged }) => {
+  const cluster = createTestCluster();
+  const { fetch, time: clock } = cluster;
+  const options = { version: 1 };
+  const started = await cluster.client.start(process("order", options, failing), null);
+  const client = released.createClient({ endpoints: "http://memory", fetch, clock });
+  const begin = {
+    old: () => released.worker({ client, clock, processes: [released.process("order", options, failing)], cached: 0 }),
+    new: () => cluster.worker({ processes: [process("order", options, failing)], cached: 0 }),
+  };
+  for (const [release, minutes] of workers) {
+    const running = begin[release]();
+    await cluster.advance(`${minutes}m`);
+    await cluster.complete(running.stop());
+  }
+  expect(await failureOf(cluster.client.result(started, { wait: 0 }))).toMatchObject({ code: "sold_out" });
+  expect(log.join(", ")).toBe(logged);
+  await cluster.close();
+});
+
+test("cleaning up that began with release 0.1.0 goes on as there", async () => {
+  const cluster = createTestCluster();
+  const { fetch, time: clock } = cluster;
+  const run = async (p: ProcessContext) => {
+    p.defer(() => note(p, "undo"));
+    const thread = p.go((p) => p.loop(0, async (n, p) => (await p.sleep("1m").catch(() => p.sleep("3m")), n + 1)));
+    try {
+      await Promise.race([thread, p.recv("never")]);
+    } finally {
+      await p.sleep("1h");
+      await note(p, "clean up");
+    }
+  };
+  const client = released.createClient({ endpoints: "http://memory", fetch, clock });
+  const old = released.worker({
+    client,
+    clock,
+    processes: [released.process("order", { version: 1 }, run)],
+    cached: 0,
+  });
+  const started = await cluster.client.start(process("order", { version: 1 }, run), null);
+  await cluster.advance("150s");
+  await cluster.client.cancel(started.id, "enough");
+  await cluster.advance("10m");
+  await cluster.complete(old.stop());
+  cluster.worker({ processes: [process("order", { version: 1 }, run)], cached: 0 });
+  expect(await cluster.complete(failureOf(cluster.client.result(started)))).toMatchObject({ code: "cancelled" });
+  expect(log).toEqual(["clean up", "undo"]);
+  await cluster.close();
+});
+
+test("the activities that a failed process has called are cancelled before it undoes anything", async () => {
+  const cluster = createTestCluster();
+  const slow = activity<null, null>("bank", "charge");
+  let state = "";
+  const charging = implement(slow, (_, { signal }) => {
+    state = "charging";
+    return new Promise((end) => signal.addEventListener("abort", () => ((state = "aborted"), end(null))));
+  });
+  const order = process("order", { version: 1 }, async (p) => {
+    p.defer(() => p.sleep("1h"));
+    void p.go((p) => p.call(slow, null));
+    await p.recv("stock");
+    throw new Failure("no stock");
+  });
+  cluster.worker({ processes: [order], activities: [charging], newsAfter: 0 });
+  await cluster.client.start(order, null);
+  await until(() => state === "charging");
+  await cluster.client.send("stock", 0, { wait: "1m" });
+  await until(() => state === "aborted");
+  await cluster.close();
+});

@@ -1,0 +1,81 @@
+/**
+ * `npm run ledger`: plays seeds of the ledger, and reports those that break a rule.
+ *
+ * Exit code 1 if a rule was broken. See tools/ledger/README.md.
+ */
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { createClient } from "../../sdk/client.js";
+import * as schedules from "../../sdk/schedules.js";
+import * as sdk from "../../sdk/sdk.js";
+import { projectDir } from "../../src/cli/local/project.js";
+import type { Sdk } from "./application.js";
+import type { Case } from "./case.js";
+import { drawCase } from "./draw.js";
+import { ruleNames } from "./judge.js";
+import { explain, trialOf } from "./ledger.js";
+import { drawPythonCase } from "./python/draw.js";
+import { Interpreter } from "./python/interpreter.js";
+import { reportOf } from "./report.js";
+import { Summary } from "./summary.js";
+import { choiceFlag, numberFlag, parseFlags } from "../../scripts/flags.js";
+
+const usage = `usage: npm run ledger -- [flags]
+
+  --from N     first seed (1)
+  --seeds N    number of seeds to play (100)
+  --seed N     play only this seed, and print its program and its story
+  --case JSON  the same for a case that was printed before
+  --rule R     with --seed or --case: shrink the case first, while it breaks this rule
+  --python     draw programs in Python. $PYTHON names the interpreter (python3)
+`;
+const { values: flags } = parseFlags(usage, {
+  options: {
+    from: { type: "string", default: "1" },
+    seeds: { type: "string", default: "100" },
+    seed: { type: "string" },
+    case: { type: "string" },
+    rule: { type: "string" },
+    python: { type: "boolean" },
+  },
+});
+const first = numberFlag("from", flags.from, [0, 1e9]);
+const count = numberFlag("seeds", flags.seeds, [1, 1e8]);
+const seed = flags.seed === undefined ? undefined : numberFlag("seed", flags.seed, [0, 1e9]);
+const rule = flags.rule === undefined ? undefined : choiceFlag("rule", flags.rule, ruleNames);
+
+const earlier = pathToFileURL(join(projectDir, "test/released/0.4.0/build/sdk.js"));
+let interpreter: Interpreter | undefined;
+const releases = {
+  today: { ...sdk, ...schedules, createClient },
+  "0.4.0": (await import(earlier.href)) as Sdk,
+  python: () => (interpreter ??= new Interpreter(process.env["PYTHON"] ?? "python3", projectDir)),
+};
+const draw = flags.python ? drawPythonCase : drawCase;
+
+async function playOne(played: Case): Promise<void> {
+  const { history, verdict } = await trialOf(played, releases);
+  const isShrunk = rule !== undefined && verdict.has(rule);
+  say(isShrunk ? await explain(played, rule, releases) : reportOf(played, history, verdict));
+  if (verdict.size > 0) process.exitCode = 1;
+}
+
+async function playMany(): Promise<void> {
+  const summary = new Summary();
+  for (let next = first; next < first + count; next++) {
+    const { history, verdict } = await trialOf(draw(next), releases);
+    summary.add(next, history, verdict);
+    for (const [name, sentence] of verdict)
+      say(`${flags.python ? "--python " : ""}--seed ${next} --rule ${name}: ${sentence}`);
+  }
+  say(`\n${summary.text()}`);
+  if (summary.hasViolations) process.exitCode = 1;
+}
+
+function say(text: string): void {
+  process.stdout.write(`${text}\n`);
+}
+
+if (flags.case !== undefined) await playOne(JSON.parse(flags.case) as Case);
+else if (seed !== undefined) await playOne(draw(seed));
+else await playMany();

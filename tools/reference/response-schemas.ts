@@ -1,0 +1,134 @@
+/**
+ * Generates api/openapi/response-schemas.ts from the types that api/schemas/contract.ts lists. test/check/response-schemas.test.ts runs it.
+ *
+ * Users generate clients from /openapi.json, so its schemas must keep their form.
+ * Tags on a type or a member choose that form:
+ *
+ * - `@jsonType` gives the `type`. Without this tag, a number is an integer, and an `enum` or `const` has no `type`.
+ *   `@jsonType object` leaves out the `additionalProperties` of an index signature.
+ * - `@jsonAnyOf` writes a union such as `string | null` as `anyOf`, and not as a list in `type`.
+ * - `@jsonFirst` lists the members that come first. Generated constructors take their arguments in the order of the members,
+ *   and without this tag the inherited ones lead.
+ */
+import { join } from "node:path";
+import { format, resolveConfig } from "prettier";
+import { createGenerator } from "ts-json-schema-generator";
+import type { BodyName } from "../../api/schemas/bodies.js";
+import type { AnswerName } from "../../api/schemas/contract.js";
+
+const root = join(import.meta.dirname, "../..");
+export const schemasFile = join(root, "api/openapi/response-schemas.ts");
+
+/** A schema refers to these types by their component, and contains all others. A recursive type must be here. */
+const components: Readonly<Record<string, AnswerName | BodyName>> = {
+  AlarmOut: "Alarm",
+  CallbackBody: "Callback",
+  CaseOut: "CaseOut",
+  ChannelOut: "Channel",
+  ErrorOut: "RunError",
+  EventOut: "Event",
+  HandOut: "HandOut",
+  LeaseOut: "Lease",
+  LimitWaitOut: "RunLimit",
+  NodeOut: "Node",
+  PutAnswerOut: "PutAnswer",
+  RecordOut: "RunRecord",
+  ResultOut: "Result",
+  SelectOut: "SelectOut",
+  SpawnedOut: "Spawned",
+  StateOut: "State",
+};
+
+/** The keywords that this file reads. All others pass unchanged. */
+interface Schema {
+  readonly $ref?: string | undefined;
+  readonly description?: string | undefined;
+  readonly type?: string | readonly string[] | undefined;
+  readonly properties?: Schemas | undefined;
+  readonly required?: readonly string[] | undefined;
+  readonly additionalProperties?: Schema | true | undefined;
+  readonly items?: Schema | undefined;
+  readonly anyOf?: readonly Schema[] | undefined;
+  readonly jsonType?: string | readonly string[] | undefined;
+  readonly jsonAnyOf?: true | undefined;
+  readonly jsonFirst?: string | undefined;
+}
+type Schemas = Readonly<Record<string, Schema>>;
+
+/** The text of {@link schemasFile} for the types as they are now. */
+export async function schemasText(): Promise<string> {
+  const text = `
+    /**
+     * The schemas of responses. Generated from the types in api/schemas/contract.ts: do not edit.
+     *
+     * \`REWRITE=1 npx vitest run test/check/response-schemas\` writes this file again.
+     */
+    import type { AnswerName } from "../schemas/contract.js";
+    import type { Schema } from "../schemas/schema.js";
+
+    export const answerSchemas: Readonly<Record<AnswerName, Schema>> = ${JSON.stringify(generate())};`;
+  return format(text, { ...(await resolveConfig(schemasFile)), filepath: schemasFile });
+}
+
+function generate(): Schemas {
+  const generator = createGenerator({
+    path: join(root, "api/schemas/contract.ts"),
+    skipTypeCheck: true,
+    sortProps: false,
+    additionalProperties: true,
+    extraTags: ["jsonType", "jsonAnyOf", "jsonFirst"],
+  });
+  const generated = generator.createSchema("Answers").definitions as Schemas;
+  // `Json` is recursive, and a schema without keywords allows the same values.
+  const definitions: Schemas = { ...generated, Json: { description: "Any JSON." } };
+  const answers = definitions["Answers"]?.properties ?? {};
+  return mapValues(answers, (answer) => convert(expand(answer, definitions), definitions));
+}
+
+/** Replaces a reference with the schema that it names. The comment and the tags of the member win. */
+function expand({ $ref, ...own }: Schema, definitions: Schemas): Schema {
+  return $ref === undefined ? own : { ...definitions[nameIn($ref)], ...own };
+}
+
+/** Turns a schema of the generator into one for /openapi.json. */
+function convert(schema: Schema, definitions: Schemas): Schema {
+  if (schema.$ref !== undefined) {
+    const component = components[nameIn(schema.$ref)];
+    if (component === undefined) return convert(expand(schema, definitions), definitions);
+    return { ...schema, $ref: `#/components/schemas/${component}` };
+  }
+  const { jsonType, jsonAnyOf, jsonFirst, description, additionalProperties, items, anyOf, ...keywords } = schema;
+  const properties = schema.properties && inOrder(schema.properties, jsonFirst?.split(" ") ?? []);
+  const inner = (part: Schema): Schema => convert(part, definitions);
+  const type = jsonType ?? defaultType(schema);
+  if (jsonAnyOf && typeof type === "object") return { description, anyOf: type.map((one) => ({ type: one })) };
+  const hasOthers = typeof additionalProperties === "object" && jsonType !== "object";
+  return {
+    description,
+    ...keywords,
+    ...(properties && { properties: mapValues(properties, inner) }),
+    required: schema.required && Object.keys(properties ?? {}).filter((name) => schema.required?.includes(name)),
+    type,
+    additionalProperties: hasOthers ? inner(additionalProperties) : undefined,
+    items: items && inner({ ...items, jsonAnyOf }),
+    anyOf: anyOf?.map(inner),
+  };
+}
+
+function inOrder(properties: Schemas, first: readonly string[]): Schemas {
+  return { ...Object.fromEntries(first.map((name) => [name, {}])), ...properties };
+}
+
+function defaultType(schema: Schema): Schema["type"] {
+  if (schema.type === undefined || "enum" in schema || "const" in schema) return undefined;
+  const narrow = (type: string): string => (type === "number" ? "integer" : type);
+  return typeof schema.type === "string" ? narrow(schema.type) : schema.type.map(narrow);
+}
+
+function nameIn(reference: string): string {
+  return reference.replace("#/definitions/", "");
+}
+
+function mapValues(schemas: Schemas, change: (schema: Schema) => Schema): Schemas {
+  return Object.fromEntries(Object.entries(schemas).map(([name, schema]) => [name, change(schema)]));
+}
