@@ -7,7 +7,6 @@
  * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. The names that the engine builds or takes
  * apart are in frozen/names.ts.
  */
-import type { RunningData } from "../runs/format/run.js";
 import { fingerprint, longFingerprint } from "./frozen/fingerprint.js";
 import { cancelChannel, namespaceOf, partOf, resultChannel } from "./frozen/names.js";
 
@@ -157,7 +156,10 @@ export function streamChannel(id: string, name: string, offset: number): string 
 }
 
 /** This channel is closed as long as this run of the process exists. A limit reads it to notice a deleted run. */
-export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "seed" | "retried">): string {
+export function permitChannel(
+  id: string,
+  { seed, retried }: { readonly seed: string; readonly retried?: { readonly round: number } },
+): string {
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
 

@@ -4,7 +4,7 @@
  * This file decides what that retry changes in the journal. sdk/interpreter/compensation.ts says how a worker goes on from there.
  */
 import { errorOf, readAs, closedChannelOf, sharedLength } from "./format.js";
-import type { Rollback } from "../rules/rewind/rollback.js";
+import type { Rollback } from "./rollback.js";
 import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "./run.js";
 import type { RunningData, WrittenError } from "./run.js";
 

@@ -21,7 +21,8 @@ import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type S
 import type { Seen } from "../../views/summary.js";
 import { casesOf } from "../../views/timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
-import { endOp, rollBack, type Rollback } from "./rollback.js";
+import { endOp, rollBack } from "./rollback.js";
+import type { Rollback } from "../../format/rollback.js";
 import { exchangeIn } from "./values.js";
 
 export interface RewindRequest {

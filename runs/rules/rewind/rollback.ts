@@ -3,6 +3,7 @@
  *
  * Only the code knows what followed from a failure. So a worker removes that afterwards: sdk/interpreter/complete-retry.ts.
  */
+import type { Rollback, UnkeptIteration } from "../../format/rollback.js";
 import type { MarkEntry } from "../../format/format.js";
 import { readAs, isOperation, closedChannelOf, errorOf } from "../../format/format.js";
 import { typeOf } from "../../../protocol/names.js";
@@ -16,26 +17,6 @@ import {
   type RunningData,
   type WrittenError,
 } from "../../format/run.js";
-
-export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
-  /** The journal is as it was up to this position. */
-  readonly at: number;
-  /** The entries that it removes, with those of failed iterations. */
-  readonly removed: readonly JournalEntry[];
-  /** Results and promises that the code waits for again. */
-  readonly awaited: readonly string[];
-  /** Called processes that the code still waited for. They may have failed too. */
-  readonly calls: readonly string[];
-  /** The loops that continue at the beginning of an iteration, because they have not kept its entries. */
-  readonly unkept: readonly UnkeptIteration[];
-}
-
-export interface UnkeptIteration {
-  /** That of the loop. */
-  readonly op: string;
-  /** The iteration has had only timers, and steps that may execute again. */
-  readonly isRepeatable: boolean;
-}
 
 /**
  * @param error that of the run. Without it, only the causes that the worker has recorded count
