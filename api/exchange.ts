@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import type { Committed, Freshness, Node, ValueStore } from "../cluster/node.js";
 import type { Command } from "../select/command.js";
-import type { Acceptance, Answer, AnswerOf } from "../select/outcome.js";
+import type { Acceptance, EngineResponse, ResponseOf } from "../select/outcome.js";
 import { receiveBody } from "./wire/body.js";
 import type { Chunk } from "./wire/json-writer.js";
 import { joinChunks } from "./wire/json-writer.js";
@@ -284,14 +284,14 @@ export async function reachMinIndex({ api, req }: Exchange): Promise<void> {
 }
 
 /** Replicates the one command of a request. */
-export function submit<C extends Command>({ api, inner }: Exchange, command: C): Promise<Committed<AnswerOf<C>>> {
+export function submit<C extends Command>({ api, inner }: Exchange, command: C): Promise<Committed<ResponseOf<C>>> {
   const committed = api.node.submit(command, inner?.mayShare);
   inner?.onSubmit?.();
   return committed;
 }
 
 /** @throws SlctError if the engine refused the command */
-export function accepted<A extends Answer>({ outcome }: Committed<A>): Acceptance<A> {
+export function accepted<A extends EngineResponse>({ outcome }: Committed<A>): Acceptance<A> {
   if (!outcome.ok) throw refusalError(outcome);
   return outcome;
 }

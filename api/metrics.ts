@@ -8,7 +8,7 @@ export interface ApiMetrics {
   /** Counts and times one answered request. `code` is `ok` or an error code. */
   readonly observe: (labels: { route: string; method: string; code: string }, seconds: number) => void;
   /** For the requests in a batch, which are counted but not timed. */
-  readonly answers: Counter;
+  readonly responses: Counter;
   readonly softLimit: Counter;
   readonly storeFailures: Counter;
 }
@@ -25,7 +25,7 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
     buckets,
     registers,
   });
-  const answers = new Counter({
+  const responses = new Counter({
     name: "slct_http_answers_total",
     help: "Responses by error code, or ok if they have no error",
     labelNames: ["route", "method", "code"] as const,
@@ -45,9 +45,9 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
   return {
     observe: ({ route, method, code }, elapsed) => {
       seconds.observe({ route, method }, elapsed);
-      answers.inc({ route, method, code });
+      responses.inc({ route, method, code });
     },
-    answers,
+    responses,
     softLimit,
     storeFailures,
   };

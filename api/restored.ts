@@ -6,7 +6,7 @@
  * a millisecond, and they drop what they remember. The records, and all other responses, keep the true time.
  */
 import type { Restore } from "../select/restore.js";
-import type { HandOut } from "../select/outcome.js";
+import type { StateDelivery } from "../select/outcome.js";
 import { isWorkflowRun } from "../select/states/run-state.js";
 
 /** A number with the size of a time has 12 bits for a fraction. */
@@ -24,8 +24,8 @@ export function markedTime(createdAtMs: number, mark: string | undefined): numbe
 }
 
 /** The hand-out as a worker gets it. No worker can remember a run that was created after the restore. */
-export function forWorker(handOut: HandOut, restore: Restore | undefined): HandOut {
-  const { state, data } = handOut;
-  if (restore === undefined || state.createdAtMs > restore.atMs || !isWorkflowRun(state, data)) return handOut;
-  return { ...handOut, state: { ...state, createdAtMs: markedTime(state.createdAtMs, restore.mark) } };
+export function forWorker(delivery: StateDelivery, restore: Restore | undefined): StateDelivery {
+  const { state, data } = delivery;
+  if (restore === undefined || state.createdAtMs > restore.atMs || !isWorkflowRun(state, data)) return delivery;
+  return { ...delivery, state: { ...state, createdAtMs: markedTime(state.createdAtMs, restore.mark) } };
 }

@@ -11,7 +11,7 @@ import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
 import type { Exchange, Handler, Reply } from "./exchange.js";
 import { getToken, inspect } from "./handlers/inspection.js";
-import { listLeases, lockState, pauseState, pollStates, takePulse, unlockState } from "./handlers/lease.js";
+import { listLeases, lockState, pauseState, pollStates, takeWorkerHeartbeat, unlockState } from "./handlers/lease.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "./handlers/members.js";
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
@@ -77,7 +77,7 @@ export const routes: readonly Route[] = [
   { path: "/select", right: "names", methods: { POST: selectCases } },
   { path: "/state/:id/lock", right: "names", methods: { POST: lockState, DELETE: unlockState } },
   { path: "/leases", right: "names", methods: { GET: listLeases }, unsafeGet: true },
-  { path: "/pulse", right: "pulse", methods: { POST: takePulse } },
+  { path: "/pulse", right: "pulse", methods: { POST: takeWorkerHeartbeat } },
   { path: "/state", right: "names", methods: { GET: listStates } },
   { path: "/state/:id/pause", right: "names", methods: { PUT: pauseState } },
   { path: "/state/:id/resume", right: "names", methods: { PUT: resumeState } },

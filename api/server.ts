@@ -96,7 +96,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   for (const route of routes) {
     const { path, right, unsafeGet: changes = false } = route;
     const methods = Object.entries(route.methods) as [Method, Handler][];
-    const services = new Map<string, Service>(
+    const services = new Map<string, ServedApi>(
       methods.map(([method, handler]) => [
         method,
         { api, route: path, right, changes, handler, parameters: parametersOf(route, method) },
@@ -130,7 +130,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   return hardenedServer(app, { ...defaultHttpOptions, ...http, limits, certificate, node, upgrade });
 }
 
-interface Service {
+interface ServedApi {
   readonly api: Api;
   readonly route: string;
   readonly right: Right;
@@ -142,12 +142,12 @@ interface Service {
 }
 
 /** A service that only refuses. */
-function openTo(api: Api): Omit<Service, "route" | "handler"> {
+function openTo(api: Api): Omit<ServedApi, "route" | "handler"> {
   return { api, right: "open", changes: false, parameters: new Set() };
 }
 
 /** Answers one request and counts it. Never throws. */
-async function serve(service: Service, req: Request, res: Response): Promise<void> {
+async function serve(service: ServedApi, req: Request, res: Response): Promise<void> {
   const { api, route, right, changes, handler, parameters } = service;
   const startedMs = performance.now();
   let code = "ok";
@@ -171,7 +171,7 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
     if (reply) send(api, res, withBuffer(reply), isChange);
   } catch (error) {
     code = report(api, error, { route, method: req.method });
-    answerError(api, error, req, res);
+    responseError(api, error, req, res);
   }
   const method = knownMethods.has(req.method) ? req.method : "other";
   api.metrics.observe({ route, method, code }, (performance.now() - startedMs) / 1000);
@@ -190,7 +190,7 @@ const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);
 
 const knownMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS"]);
 
-function answerError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
+function responseError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
   // Part of an answer may be sent already: then only a broken connection can report the error.
   if (res.headersSent) return void res.destroy();
   sendError({ req, res, error, node: api.node });

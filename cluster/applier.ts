@@ -22,7 +22,7 @@ export interface AppliedEntry {
   readonly applied: Applied;
 }
 
-export interface ApplierHost {
+export interface ApplierContext {
   /** Synchronous, in log order; the store already reflects the entry. */
   onApplied(entry: AppliedEntry): void;
   /** An entry changed the members; the record is in the store. */
@@ -37,7 +37,7 @@ export interface ApplierParts {
   /** Log time of the last applied entry. */
   readonly nowMs: number;
   /** Absent if nobody waits for an entry. */
-  readonly host?: ApplierHost;
+  readonly context?: ApplierContext;
 }
 
 /** To decode an entry of more bytes is a step of its own. */
@@ -49,7 +49,7 @@ const nobody: Origin = { node: "", epoch: 0, seq: 0 };
 export class Applier {
   readonly #store: Store;
   readonly #machine: Machine;
-  readonly #host: ApplierHost | undefined;
+  readonly #context: ApplierContext | undefined;
   #nowMs: number;
   /** As of the last applied entry. */
   #removed: ReadonlySet<NodeId>;
@@ -57,7 +57,7 @@ export class Applier {
   constructor(parts: ApplierParts) {
     this.#store = parts.store;
     this.#machine = parts.machine;
-    this.#host = parts.host;
+    this.#context = parts.context;
     this.#nowMs = parts.nowMs;
     this.#removed = new Set(readConfiguration(parts.store)?.removed);
   }
@@ -75,7 +75,7 @@ export class Applier {
 
   /** Applies the next entry. Other work may run between the steps. */
   *steps(entry: Entry): Generator<void, void> {
-    if (entry.term !== this.#store.appliedTerm) this.#host?.onTerm(entry.term);
+    if (entry.term !== this.#store.appliedTerm) this.#context?.onTerm(entry.term);
     if (entry.kind === "configuration") this.#configure(entry);
     else if (entry.data.length === 0) this.#store.advance(entry.index, entry.term);
     else yield* this.#applyCommand(entry);
@@ -90,8 +90,8 @@ export class Applier {
     const forgotten = this.#removed.has(origin.node) ? this.#forget([origin.node], index) : [];
     failpoint("driver.after-apply");
     this.#store.advance(index, term, countOf(command));
-    this.#host?.onApplied({ index, term, nowMs: this.#nowMs, origin, command, applied });
-    for (const one of forgotten) this.#host?.onApplied({ index, term, nowMs: this.#nowMs, ...one });
+    this.#context?.onApplied({ index, term, nowMs: this.#nowMs, origin, command, applied });
+    for (const one of forgotten) this.#context?.onApplied({ index, term, nowMs: this.#nowMs, ...one });
   }
 
   /** Changes the record of the members. The waits of a removed node end with the same entry. */
@@ -105,8 +105,8 @@ export class Applier {
       index,
     );
     this.#store.advance(index, term);
-    for (const one of forgotten) this.#host?.onApplied({ index, term, nowMs: this.#nowMs, ...one });
-    this.#host?.onConfiguration(after, { index, term });
+    for (const one of forgotten) this.#context?.onApplied({ index, term, nowMs: this.#nowMs, ...one });
+    this.#context?.onConfiguration(after, { index, term });
   }
 
   #forget(nodes: readonly NodeId[], index: Index): readonly Pick<AppliedEntry, "origin" | "command" | "applied">[] {

@@ -9,11 +9,11 @@ import type { Command } from "../select/command.js";
 import type { Machine } from "../select/machine.js";
 import { keys } from "../select/keys.js";
 import { versionIn } from "../select/version.js";
-import type { HandOut } from "../select/outcome.js";
+import type { StateDelivery } from "../select/outcome.js";
 import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
-import type { Place } from "./backup/claim.js";
+import type { ClaimTarget } from "./backup/claim.js";
 import { ContinuousBackup } from "./backup/continuous.js";
 import type { BackupTarget } from "./backup/uploader.js";
 import { Callbacks } from "./callbacks/callbacks.js";
@@ -25,7 +25,7 @@ import { Refusals } from "./disk/refusals.js";
 import type { Environment } from "./environment.js";
 import type { FileStatus } from "./health/file-alarms.js";
 import { Health, type Upkeep } from "./health/health.js";
-import type { Host } from "./replica-context.js";
+import type { ReplicaContext } from "./replica-context.js";
 import type { Peers } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
 import { firstConfiguration, readConfiguration } from "./members/configuration.js";
@@ -50,7 +50,7 @@ export interface NodeHooks {
   /** The files that the program reads again while the node runs. */
   readonly files?: () => FileStatus;
   /** Wire JSON of a hand-out, for callbacks. */
-  readonly render: (handOut: HandOut, restore: Restore | undefined) => Buffer;
+  readonly render: (delivery: StateDelivery, restore: Restore | undefined) => Buffer;
   /** A state returned by a callback, as a put-back. @throws SlctError */
   readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** The node must end: nothing that was in flight is acknowledged. */
@@ -78,7 +78,7 @@ export interface Opened {
   /** Stores `Identity.seed`; absent: nothing is on a disk. */
   readonly keepSeed?: (seed: string) => void;
   /** Where the data directory is; absent: nothing is on a disk. */
-  readonly place?: Place;
+  readonly place?: ClaimTarget;
   readonly log: LogStore;
   readonly store: Store & { readonly congested: boolean };
   readonly machine: Machine;
@@ -94,7 +94,7 @@ export interface Opened {
 export type OpenLinks = (options: PeersOptions) => Promise<Peers & { queuedBytes(): number }>;
 
 /** The replica, as the rooms see it. */
-export interface RoomsHost extends Host, Measured {
+export interface RoomsContext extends ReplicaContext, Measured {
   leadership(): Leadership;
   /** This node was removed from the cluster, for good. */
   onRemoved(text: string): void;
@@ -114,13 +114,13 @@ export interface Rooms {
 
 const lostText = "the records of this node are lost; they come from the leader";
 
-export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, opened: Opened): Rooms {
+export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeHooks, opened: Opened): Rooms {
   const [{ identity, log, store, needsSnapshot }, { logger }] = [opened, hooks];
-  const metrics = createMetrics(hooks.registry, gaugesOf(host));
-  const raft = createRaft(config, opened, { random: host.environment.random, limits: hooks.raftLimits });
-  const health = createHealth(host, { config, hooks, opened }, { raft, metrics });
+  const metrics = createMetrics(hooks.registry, gaugesOf(context));
+  const raft = createRaft(config, opened, { random: context.environment.random, limits: hooks.raftLimits });
+  const health = createHealth(context, { config, hooks, opened }, { raft, metrics });
   const requests = new Requests({
-    host,
+    context,
     config,
     epoch: identity.epoch,
     raft,
@@ -129,10 +129,10 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     metrics,
     health,
     events: opened.events?.read(store.appliedIndex),
-    leadership: () => host.leadership(),
+    leadership: () => context.leadership(),
   });
   const snapshots = new Snapshots({
-    host,
+    context,
     config,
     raft,
     log,
@@ -144,7 +144,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     diskFreeBytes: () => health.status().diskFreeBytes,
   });
   const members = new Members({
-    host,
+    context,
     config,
     ...{ identity, log, store, instances: opened.instances, refusals: opened.refusals ?? new Refusals() },
     keepSeed: opened.keepSeed,
@@ -153,13 +153,13 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     health,
     timers: requests.timers,
     snapshots,
-    backupStatus: () => host.backup?.status(),
+    backupStatus: () => context.backup?.status(),
     logger,
     metrics,
-    onRemoved: (text) => host.onRemoved(text),
+    onRemoved: (text) => context.onRemoved(text),
   });
   const callbacks = new Callbacks({
-    host,
+    context,
     config,
     epoch: identity.epoch,
     newRef: () => requests.waits.newRef(),
@@ -168,7 +168,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
   });
   const rooms = { raft, health, requests, snapshots, members, callbacks, metrics };
   const given = { config, hooks: withStoredTimes(hooks, config, store), opened };
-  return { ...rooms, backup: createBackup(host, given, rooms), sweeper: createSweeper(host, given, rooms) };
+  return { ...rooms, backup: createBackup(context, given, rooms), sweeper: createSweeper(context, given, rooms) };
 }
 
 interface Given {
@@ -187,7 +187,11 @@ function withStoredTimes(hooks: NodeHooks, config: NodeConfig, store: Store): No
   };
 }
 
-function createHealth(host: Host, given: Given, { raft, metrics }: Pick<Rooms, "raft" | "metrics">): Health {
+function createHealth(
+  context: ReplicaContext,
+  given: Given,
+  { raft, metrics }: Pick<Rooms, "raft" | "metrics">,
+): Health {
   const { config, hooks, opened } = given;
   const [{ store, needsSnapshot }, { logger }] = [opened, hooks];
   const health = new Health({
@@ -196,13 +200,13 @@ function createHealth(host: Host, given: Given, { raft, metrics }: Pick<Rooms, "
     voters: () => votersOf(raft.configuration),
     store,
     logTimeMs: logTimeOf(store),
-    time: host.environment.time,
+    time: context.environment.time,
     logger,
     diskFreeMin: config.diskFreeMin,
     timeoutMs: config.electionTicks * config.tickMs,
     isOpen: () => config.isOpen === true && has(versionIn(store), "openAlarm"),
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
-    onError: (error) => host.onFatal(error),
+    onError: (error) => context.onFatal(error),
   });
   // Over when the node starts again with the records of another one.
   if (needsSnapshot) health.alarms.raise("store_damaged", lostText);
@@ -210,15 +214,15 @@ function createHealth(host: Host, given: Given, { raft, metrics }: Pick<Rooms, "
 }
 
 function createBackup(
-  host: Host,
+  context: ReplicaContext,
   { config, hooks, opened }: Given,
   { raft, health, members }: Pick<Rooms, "raft" | "health" | "members">,
 ): ContinuousBackup | undefined {
   const [{ backup: target, logger }, { identity, log, store }, { id: self, clusterId }] = [hooks, opened, config];
   if (target === undefined) return undefined;
   const first = firstConfiguration(identity.members);
-  const { time } = host.environment;
-  const stampMs = () => host.stampMs();
+  const { time } = context.environment;
+  const stampMs = () => context.stampMs();
   const stores = hooks.largeValues?.stores;
   const owner = () => ({ clusterId, mark: seedOf(store) });
   return new ContinuousBackup({
@@ -241,7 +245,7 @@ function createBackup(
 }
 
 function createSweeper(
-  host: RoomsHost,
+  context: RoomsContext,
   { config, hooks, opened: { store } }: Given,
   { raft, requests, members }: Pick<Rooms, "raft" | "requests" | "members">,
 ): Sweeper | undefined {
@@ -252,11 +256,11 @@ function createSweeper(
     ...{ target, store, logger },
     owner: () => ({ clusterId: config.clusterId, mark: seedOf(store) }),
     isOnDuty: () => raft.leader === config.id && members.catchUp.done && store.get(keys.meta) !== undefined,
-    fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, host.leadership()),
-    backups: () => [host.backup?.status(), ...others()].filter((status) => status !== undefined),
+    fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, context.leadership()),
+    backups: () => [context.backup?.status(), ...others()].filter((status) => status !== undefined),
     backup,
-    stampMs: () => host.stampMs(),
-    time: host.environment.time,
+    stampMs: () => context.stampMs(),
+    time: context.environment.time,
   });
 }
 

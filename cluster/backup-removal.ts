@@ -15,7 +15,7 @@ import { BackupError, ignoreBackupError } from "./backup/errors.js";
 import { findAll, findBackup, type Found, type Search } from "./backup/find.js";
 import { BackupFolder } from "./backup/folder.js";
 import { anchorName, backupPrefixes, type SnapshotId } from "./backup/names.js";
-import { isAnswered, questionName } from "./backup/presence.js";
+import { hasResponse, questionName } from "./backup/presence.js";
 import { deleteAll } from "./backup/retention.js";
 import { decodeRecord } from "./store/record.js";
 import { listCopies } from "./values/copies.js";
@@ -73,7 +73,7 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const asked = places.map((place) => ({ store: place, key: valuesPrefixOf(clusterId) + questionName, signal }));
   const [isWritten, ...areUsed] = await Promise.all([
     isStillWritten(folder, newest),
-    ...asked.map((mailbox) => isAnswered(mailbox, { mark })),
+    ...asked.map((mailbox) => hasResponse(mailbox, { mark })),
   ]);
   const isUsed = areUsed.includes(true);
   if (isWritten || (isUsed && newest === undefined))
@@ -123,7 +123,7 @@ async function hasObjects(store: ObjectStore, prefix: string, signal: AbortSigna
 /** A node of 0.4.0 answers no question, so this also watches the end of the log. */
 async function isStillWritten(folder: BackupFolder, newest: SnapshotId | undefined): Promise<boolean> {
   const end = await folder.lastLog(newest?.index ?? 0);
-  if (await isAnswered(folder.mailbox, { mark: folder.mark })) return true;
+  if (await hasResponse(folder.mailbox, { mark: folder.mark })) return true;
   return (await folder.lastLog(end?.last ?? newest?.index ?? 0)) !== undefined;
 }
 

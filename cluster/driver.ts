@@ -7,12 +7,12 @@
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { Raft } from "../raft/raft.js";
 import type { Entry, Message, NodeId, ReadState, Ready } from "../raft/types.js";
-import { Applier, type ApplierHost, type ApplierParts } from "./applier.js";
+import { Applier, type ApplierContext, type ApplierParts } from "./applier.js";
 import { cpuMs, systemTime, type Time } from "./environment.js";
 import { failpoint } from "./failpoint.js";
 import type { LogStore, Store } from "./storage.js";
 
-export interface DriverHost extends ApplierHost {
+export interface DriverContext extends ApplierContext {
   /** Called at the start of every turn: queued proposals go to Raft or to the leader. */
   beforeTurn(): void;
   send(message: Message): void;
@@ -42,7 +42,7 @@ export interface DriverMetrics {
 export interface DriverParts extends ApplierParts {
   readonly raft: Raft;
   readonly log: LogStore;
-  readonly host: DriverHost;
+  readonly context: DriverContext;
   readonly metrics: DriverMetrics;
   readonly time?: Time;
 }
@@ -62,7 +62,7 @@ export class Driver {
   readonly #log: LogStore;
   readonly #store: Store;
   readonly #applier: Applier;
-  readonly #host: DriverHost;
+  readonly #context: DriverContext;
   readonly #metrics: DriverMetrics;
   readonly #time: Time;
   #scheduled = false;
@@ -83,7 +83,7 @@ export class Driver {
     this.#log = parts.log;
     this.#store = parts.store;
     this.#applier = new Applier(parts);
-    this.#host = parts.host;
+    this.#context = parts.context;
     this.#metrics = parts.metrics;
     this.#time = parts.time ?? systemTime;
   }
@@ -110,7 +110,7 @@ export class Driver {
   sendMeanwhile(): void {
     const sinceMs = this.#writingSinceMs;
     if (this.#closed || sinceMs === undefined || this.#time.nowMs() - sinceMs > slowWriteMsMax) return;
-    for (const message of this.#raft.takeMessages()) this.#host.send(message);
+    for (const message of this.#raft.takeMessages()) this.#context.send(message);
   }
 
   /** Stops after the current turn; calls nothing afterwards. */
@@ -126,14 +126,14 @@ export class Driver {
   async #drain(): Promise<void> {
     this.#running = true;
     try {
-      this.#host.beforeTurn();
+      this.#context.beforeTurn();
       while (!this.#closed && (this.#raft.hasReady() || this.#isBehind)) {
         await this.#turn(this.#raft.takeReady(!this.#isBehind));
-        if (!this.#closed) this.#host.beforeTurn();
+        if (!this.#closed) this.#context.beforeTurn();
       }
     } catch (error) {
       this.#closed = true;
-      this.#host.onFatal(error);
+      this.#context.onFatal(error);
     } finally {
       this.#running = false;
     }
@@ -141,16 +141,16 @@ export class Driver {
 
   async #turn(ready: Ready): Promise<void> {
     failpoint("driver.before-send");
-    for (const message of ready.messages) this.#host.send(message);
+    for (const message of ready.messages) this.#context.send(message);
     failpoint("driver.after-send");
-    if (ready.snapshotsTo.length > 0) this.#host.onSnapshotsTo(ready.snapshotsTo);
+    if (ready.snapshotsTo.length > 0) this.#context.onSnapshotsTo(ready.snapshotsTo);
     const startedMs = this.#time.nowMs();
     const write = this.#write(ready);
     if (write !== undefined) this.#writingSinceMs = startedMs;
     try {
       if (!this.#isBehind) [this.#committed, this.#applyFrom] = [ready.committed, 0];
       this.#apply();
-      if (ready.reads.length > 0) this.#host.onReads(ready.reads);
+      if (ready.reads.length > 0) this.#context.onReads(ready.reads);
       if (write !== undefined) await this.#applyDuring(write);
     } finally {
       await write;
@@ -161,12 +161,12 @@ export class Driver {
       this.#metrics.batchEntries.observe(ready.entries.length);
     }
     failpoint("driver.before-answer");
-    for (const message of ready.messagesAfterPersist) this.#host.send(message);
+    for (const message of ready.messagesAfterPersist) this.#context.send(message);
     failpoint("driver.after-answer");
     this.#raft.persisted(ready);
     if (ready.install !== undefined) {
       this.#closed = true;
-      return this.#host.onInstall(ready.install);
+      return this.#context.onInstall(ready.install);
     }
     // Without a write there is no pause between turns, and messages and ticks could not come in.
     if (write === undefined) await new Promise<void>((resolve) => this.#time.soon(resolve));
@@ -205,7 +205,7 @@ export class Driver {
       this.#applyFrom++;
     } while (this.#applyFrom < end && this.#time.nowMs() - startedMs < applyMsMax);
     if (!this.#isBehind) [this.#committed, this.#applyFrom] = [[], 0];
-    this.#host.onProgress(this.#store.appliedIndex);
+    this.#context.onProgress(this.#store.appliedIndex);
     const tookMs = this.#time.nowMs() - startedMs;
     // The CPU time includes other threads; this one used at most the time that passed.
     this.#metrics.applySeconds.observe(tookMs / 1000);

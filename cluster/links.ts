@@ -4,7 +4,7 @@
  */
 import type { Address, Index, Message, NodeId, Role, Term } from "../raft/types.js";
 import type { ErrorCode } from "../protocol/errors.js";
-import type { Pulse } from "../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
 
 /**
  * Links to the other members. `send` never waits and never throws. If a link is down or its queue is full, the frame is lost: Raft repeats
@@ -72,10 +72,10 @@ export type Frame =
   /** Status of a node for `GET /cluster`. */
   | { readonly kind: "status"; readonly status: NodeStatus }
   /** These workers send their pulses to this node now. From cluster version 2 on. */
-  | { readonly kind: "pulses"; readonly pulses: readonly Pulse[] }
+  | { readonly kind: "pulses"; readonly pulses: readonly WorkerHeartbeat[] }
   /** To the leader: add or remove a member, or transfer the leadership. `number` comes back with the answer. */
   | { readonly kind: "ask"; readonly number: number; readonly request: MembershipRequest }
-  | { readonly kind: "told"; readonly number: number; readonly answer: MembershipAnswer };
+  | { readonly kind: "told"; readonly number: number; readonly answer: MembershipResponse };
 
 /** A command on its way to the leader. `data` is the encoded entry, without its time stamp (cluster/codec.ts). */
 export interface Forward {
@@ -240,7 +240,7 @@ export type MembershipRequest =
   /** Other addresses of a member. Nodes of cluster version 1 do not know this request. */
   | ({ readonly kind: "move" } & Address);
 
-export type MembershipAnswer =
+export type MembershipResponse =
   /** `changed` is false if it was so before. */
   | { readonly ok: true; readonly index: Index; readonly changed: boolean }
   /** `again`: the outcome is not known, or another node leads; the request can be repeated. */

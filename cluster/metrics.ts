@@ -64,7 +64,7 @@ export interface Metrics extends RequestMetrics, DriverMetrics {
   readonly stallSeconds: Histogram;
   readonly leaderChanges: Counter;
   readonly entries: Counter;
-  readonly statesHandedOut: Counter;
+  readonly statesDelivered: Counter;
   /** By how the call ended. */
   readonly callbacks: Counter<"end">;
 }
@@ -223,7 +223,7 @@ function buildMetrics(registers: Registry[], source: Gauges): Metrics {
     leaderChanges: counter("slct_leader_changes_total", "Changes of the leader that this node has seen"),
     entries: counter("slct_entries_applied_total", "Entries applied here"),
     statesResolved: counter("slct_states_resolved_total", "Entries that gave a state a result"),
-    statesHandedOut: counter("slct_states_handed_out_total", "Task deliveries"),
+    statesDelivered: counter("slct_states_handed_out_total", "Task deliveries"),
     statesPaused: counter("slct_states_paused_total", "States that were paused"),
     callbacks: new Counter({
       name: "slct_callbacks_total",

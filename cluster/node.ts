@@ -7,8 +7,8 @@ import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
 import type { QueuesOut, WorkersOut, RunProblemOut } from "../protocol/runs.js";
-import type { Pulse } from "../protocol/worker-heartbeat.js";
-import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
+import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
+import type { EngineResponse, ResponseOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
 import type { Restore } from "../select/restore.js";
@@ -30,7 +30,7 @@ export interface Node {
    * @param mayShare the command is small, and may have the same entry and index as others
    * @throws SlctError `no_leader` or `overloaded`: nothing happened; `timeout`: it may still be applied
    */
-  submit<C extends Command>(command: C, mayShare?: boolean): Promise<Committed<AnswerOf<C>>>;
+  submit<C extends Command>(command: C, mayShare?: boolean): Promise<Committed<ResponseOf<C>>>;
   /**
    * As {@link submit} for a command that may park: waits up to `waitMs` more for what it parked for, then withdraws it.
    * The answer `parked` means that nothing came. When `signal` aborts, what was parked is withdrawn, and a hand-out that
@@ -39,7 +39,7 @@ export interface Node {
   submitAndWait<C extends Waitable>(
     command: (ref: Ref) => C,
     options: { readonly waitMs: number; readonly signal: AbortSignal },
-  ): Promise<Committed<AnswerOf<C>>>;
+  ): Promise<Committed<ResponseOf<C>>>;
   /**
    * Whether a plain request of a token must use the Request-Ids that all clients share, not those of the token
    * (requests/shared-ids.ts). @throws SlctError as {@link fresh}
@@ -82,9 +82,9 @@ export interface Node {
    * @returns the pulse as it counts: a token narrows its prefixes
    * @throws SlctError `overloaded`, `no_leader`
    */
-  pulse(pulse: Pulse): Pulse;
+  workerHeartbeat(workerHeartbeat: WorkerHeartbeat): WorkerHeartbeat;
   /** The connection of its last pulse was closed, so the worker has less time for the next one. */
-  hangUp(pulse: Pulse): void;
+  hangUp(workerHeartbeat: WorkerHeartbeat): void;
   /** Status of every member, this one's own and the last one heard of the others. */
   cluster(): Promise<ClusterStatus>;
   /** Adds a member, removes one for good, or lets another one lead. @throws SlctError as `Membership.request` */
@@ -130,7 +130,7 @@ export interface MemberStatus extends Omit<NodeStatus, "instances"> {
 }
 
 /** The outcome of a command, as of its entry in the log. */
-export interface Committed<A extends Answer = Answer> {
+export interface Committed<A extends EngineResponse = EngineResponse> {
   /** Log index of the entry that decided it. */
   readonly index: Index;
   readonly outcome: Outcome<A>;

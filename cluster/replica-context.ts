@@ -2,17 +2,17 @@
  * What the rooms of a node ask of the replica that holds them.
  */
 import type { Command } from "../select/command.js";
-import type { AnswerOf } from "../select/outcome.js";
+import type { ResponseOf } from "../select/outcome.js";
 import type { Environment } from "./environment.js";
 import type { Peers } from "./links.js";
 import type { Committed } from "./node.js";
 
-export interface Host {
+export interface ReplicaContext {
   readonly environment: Environment;
   /** To the other members. Others than before once they are open, so look them up for each use. */
   readonly links: Pick<Peers, "send" | "isUp" | "versionOf" | "setMembers" | "pull">;
   /** Replicates a command of this node's own. @throws SlctError as `Node.submit` */
-  submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>>;
+  submit<C extends Command>(command: C): Promise<Committed<ResponseOf<C>>>;
   /** Runs a turn of the driver soon. */
   wake(): void;
   /** Stamps of log entries, unix ms: never less than one before. */

@@ -6,19 +6,19 @@ import { keptFor } from "../protocol/names.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
 import type { Machine } from "../select/machine.js";
-import type { AnswerOf } from "../select/outcome.js";
+import type { ResponseOf } from "../select/outcome.js";
 import { votersOf } from "../raft/configuration.js";
 import type { Raft } from "../raft/raft.js";
 import type { Configuration, Message, NodeId, ReadState, Ready, Term } from "../raft/types.js";
 import type { AppliedEntry } from "./applier.js";
-import { assemble, logTimeOf, type NodeHooks, type OpenLinks, type Opened, type RoomsHost } from "./assemble.js";
+import { assemble, logTimeOf, type NodeHooks, type OpenLinks, type Opened, type RoomsContext } from "./assemble.js";
 import type { ContinuousBackup } from "./backup/continuous.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { NodeConfig } from "./config.js";
-import { Driver, type DriverHost } from "./driver.js";
+import { Driver, type DriverContext } from "./driver.js";
 import { systemEnvironment, type Cancel, type Environment } from "./environment.js";
 import type { Health } from "./health/health.js";
-import type { Host } from "./replica-context.js";
+import type { ReplicaContext } from "./replica-context.js";
 import { closedLinks, type Ban, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
 import { absentStores, storedSettings } from "./members/protection.js";
@@ -33,7 +33,7 @@ import type { Sweeper } from "./values/sweeper.js";
 /** How often the log is cut below what the store has flushed. */
 const compactMs = 2000;
 
-export class Replica implements RoomsHost, DriverHost, PeersHandler {
+export class Replica implements RoomsContext, DriverContext, PeersHandler {
   readonly id: NodeId;
   /** Number of this start. */
   readonly epoch: number;
@@ -85,12 +85,12 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.sweeper = sweeper;
     this.#metrics = metrics;
     const { time } = this.environment;
-    this.#driver = new Driver({ raft, log, store, machine, nowMs: logTimeOf(store), host: this, time, metrics });
+    this.#driver = new Driver({ raft, log, store, machine, nowMs: logTimeOf(store), context: this, time, metrics });
   }
 
   // ------------------------------------------------------------------------------------------------ what the rooms call
 
-  get links(): Host["links"] {
+  get links(): ReplicaContext["links"] {
     return this.#peers ?? closedLinks;
   }
 
@@ -98,7 +98,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     return this.#peers?.queuedBytes() ?? 0;
   }
 
-  submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
+  submit<C extends Command>(command: C, mayShare = false): Promise<Committed<ResponseOf<C>>> {
     return this.requests.groups.submit(withPackedJournal(command), mayShare);
   }
 
@@ -148,7 +148,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     const { index, nowMs, origin, command, applied } = entry;
     this.#metrics.entries.inc();
     for (const effect of applied.effects) {
-      if (effect.kind === "granted") this.#metrics.statesHandedOut.inc(effect.handOuts.length);
+      if (effect.kind === "granted") this.#metrics.statesDelivered.inc(effect.handOuts.length);
       if (effect.kind === "state" && effect.type === "state.deleted") this.#warnOfSignals(effect.id, entry);
       if (effect.kind !== "granted" || !this.callbacks.take(effect)) this.requests.onEffect(effect, { index, nowMs });
     }

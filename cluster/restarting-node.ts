@@ -9,9 +9,9 @@ import { firstVersion, has, newestVersion, type Feature } from "../protocol/froz
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";
-import type { Pulse } from "../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
 import { keys } from "../select/keys.js";
-import type { AnswerOf } from "../select/outcome.js";
+import type { ResponseOf } from "../select/outcome.js";
 import type { Meta, Ref } from "../select/types.js";
 import { versionIn } from "../select/version.js";
 import type { MembershipRequest } from "./links.js";
@@ -80,14 +80,14 @@ export class RestartingNode implements Node {
     return this.#replica?.stampMs() ?? Date.now();
   }
 
-  async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
+  async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<ResponseOf<C>>> {
     return this.#serving().submit(this.#inVersion(command), mayShare && this.#has("sharedEntries"));
   }
 
   async submitAndWait<C extends Waitable>(
     build: (ref: Ref) => C,
     options: { readonly waitMs: number; readonly signal: AbortSignal },
-  ): Promise<Committed<AnswerOf<C>>> {
+  ): Promise<Committed<ResponseOf<C>>> {
     return this.#serving().requests.waits.submit((ref) => this.#inVersion(build(ref)), options);
   }
 
@@ -166,13 +166,13 @@ export class RestartingNode implements Node {
     return sweeper.sweep(isDryRun);
   }
 
-  pulse(pulse: Pulse): Pulse {
-    this.#serving().requests.pulses.hear(pulse);
-    return pulse;
+  workerHeartbeat(workerHeartbeat: WorkerHeartbeat): WorkerHeartbeat {
+    this.#serving().requests.workerHeartbeats.hear(workerHeartbeat);
+    return workerHeartbeat;
   }
 
-  hangUp(pulse: Pulse): void {
-    this.#replica?.requests.pulses.onHangUp(pulse);
+  hangUp(workerHeartbeat: WorkerHeartbeat): void {
+    this.#replica?.requests.workerHeartbeats.onHangUp(workerHeartbeat);
   }
 
   /** It knows a leader, has applied what is committed, and the cluster has its settings. */

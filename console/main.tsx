@@ -19,8 +19,8 @@ import { SignIn } from "./views/doors.js";
 import { WhoWaits } from "./views/graph.js";
 import { Overview } from "./views/overview.js";
 import { Playground } from "./views/playground.js";
-import { ProcessView } from "./views/state.js";
-import { Processes } from "./views/states.js";
+import { StateView } from "./views/state.js";
+import { States } from "./views/states.js";
 import { Runs } from "./views/runs.js";
 import { Timers } from "./views/timers.js";
 import { Workers } from "./views/workers.js";
@@ -30,8 +30,8 @@ const views = new Map<string, ComponentType<{ name: string }>>([
   ["run", RunView],
   ["overview", Overview],
   ["workers", Workers],
-  ["processes", Processes],
-  ["process", ProcessView],
+  ["processes", States],
+  ["process", StateView],
   ["channels", Channels],
   ["channel", ChannelView],
   ["graph", WhoWaits],

@@ -91,7 +91,7 @@ export interface Ticket extends Bound {
 }
 
 /** For a run that the gate has taken from its queue without letting it pass at once. A number: it has passed at that time. */
-export type Answer = number | "dropped" | "replaced";
+export type GateReply = number | "dropped" | "replaced";
 
 export type Notice =
   /** A permit has ended. `startedAt`: its run counts for a rate. */

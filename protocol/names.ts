@@ -18,7 +18,7 @@ const encoder = new TextEncoder();
 export const idBytesMax = 180;
 
 /** Letters, digits, `_`, `-` and `.`. A slash separates the name from the key. */
-export function isProcessName(name: string): boolean {
+export function isWorkflowName(name: string): boolean {
   return /^[A-Za-z0-9_.-]+$/.test(name);
 }
 
@@ -138,16 +138,16 @@ export function hiddenSignalsOf(chan: string, signals: readonly string[]): strin
 }
 
 /** The run closes it with its answer to one request. */
-export function answerChannel(id: string, key: string): string {
+export function replyChannel(id: string, key: string): string {
   return `${id}/~re/${key}`;
 }
 
-export function isAnswerChannel(chan: unknown): boolean {
+export function isReplyChannel(chan: unknown): boolean {
   return typeof chan === "string" && /\/~re\/[0-9a-f]{32}$/.test(chan);
 }
 
-export function isAnswerOf(id: string, chan: string): boolean {
-  return chan.startsWith(answerChannel(id, ""));
+export function isReplyOf(id: string, chan: string): boolean {
+  return chan.startsWith(replyChannel(id, ""));
 }
 
 /** The channel that is closed with the values of a stream from `offset` on. */

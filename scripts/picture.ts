@@ -6,12 +6,12 @@ import { setTimeout as pause } from "node:timers/promises";
 import { chromium } from "playwright-core";
 import { createClient } from "../sdk/client.js";
 import { largeOrder, openShop } from "../src/cli/local/shop.js";
-import { TestCluster } from "../test/e2e/harness.js";
+import { ProcessCluster } from "../test/e2e/harness.js";
 
 /** Long enough for the axis to shorten it. */
 const approvalMs = 45_000;
 
-const cluster = await TestCluster.open(1);
+const cluster = await ProcessCluster.open(1);
 const executablePath = execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
 const browser = await chromium.launch({ executablePath });
 const { api } = cluster.member("n1");

@@ -12,7 +12,7 @@ import { handleCalls, type HandleCalls } from "./client/handles.js";
 import type { ClientInterceptor } from "./values/intercept.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
-import { processCalls, type ProcessCalls } from "./client/workflows.js";
+import { workflowCalls, type WorkflowCalls } from "./client/workflows.js";
 import { randomHex, Requester } from "./client/request.js";
 import { largeValueCalls, valueStoreOver, type LargeValueCalls } from "./client/large-values.js";
 import { limitCalls, type LimitCalls } from "./client/limits.js";
@@ -218,7 +218,7 @@ export interface Client
     TakeCalls,
     EventCalls,
     OperationCalls,
-    Omit<ProcessCalls, keyof HandleCalls>,
+    Omit<WorkflowCalls, keyof HandleCalls>,
     HandleCalls,
     RunCalls,
     LargeValueCalls,
@@ -269,7 +269,7 @@ export function createClient(options: ClientOptions | string): Client {
     ...takeCalls(calls, transport.clock, codecs),
     ...eventCalls(requester),
     ...operationCalls(requester),
-    ...processCalls(access),
+    ...workflowCalls(access),
     ...runCalls(access),
     ...limitCalls(access),
     ...largeValueCalls(access.store, access.codecs),

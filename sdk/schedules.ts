@@ -12,8 +12,8 @@ import type { Client } from "./client.js";
 import { accessOf } from "./client/access.js";
 import { decode } from "./values/codec.js";
 import type { OwnContext } from "./workflow/instance.js";
-import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
-import { processId, type ProcessRef } from "./values/reference.js";
+import { codeOf, isSlctError, SlctError, ignoring } from "./values/errors.js";
+import { runIdOf, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
 import { messages, runKey, type Plan, type Repeat } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
@@ -63,7 +63,7 @@ export interface Schedules {
 }
 
 /** How long a call waits for a worker. */
-const answerWait = "30s";
+const responseWait = "30s";
 const prefix = `${scheduleName}/`;
 
 /**
@@ -77,7 +77,7 @@ export function schedules(client: Client): Schedules {
   return {
     async set(name, target, input, options) {
       const plan = planOf(target, input, options, (text) => console.warn(`slct: schedule ${name}: ${text}`));
-      for (const one of [target.name, queuedName]) processId(one, runKey(name, 0, crypto.randomUUID()));
+      for (const one of [target.name, queuedName]) runIdOf(one, runKey(name, 0, crypto.randomUUID()));
       if (options.wait !== false) return askAnyway(client, name, "set", plan);
       await deleteIfEnded(client, name);
       await send(client, name, "set", plan);
@@ -115,8 +115,8 @@ type Verb = Exclude<keyof Schedules, "list">;
 async function repeat(client: Client, name: string, at: number | string | Date): Promise<string | null> {
   const input: Repeat = { repeat: new Date(at).getTime() };
   if (Number.isNaN(input.repeat)) throw new RangeError(`\`at\` is not a time: ${String(at)}`);
-  const answer = await ask<{ readonly id: string | null } | null | undefined>(client, name, "trigger", input);
-  if (answer) return answer.id;
+  const response = await ask<{ readonly id: string | null } | null | undefined>(client, name, "trigger", input);
+  if (response) return response.id;
   throw new SlctError(
     "bad_request",
     "No run has started, because a worker of release 0.4 or earlier cannot trigger a time.",
@@ -125,7 +125,7 @@ async function repeat(client: Client, name: string, at: number | string | Date):
 
 /** A trigger whose answer the client cannot decode would seem to fail, although it has started its run. */
 async function checkReadable(client: Client, name: string): Promise<void> {
-  const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
+  const state = await client.getState(prefix + name, { journal: false }).catch(ignoring("not_found"));
   if (isEnvelope(state?.Data)) await decode(accessOf(client)?.codecs ?? [], state.Data);
 }
 
@@ -141,7 +141,7 @@ async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | 
 }
 
 async function deleteIfEnded(client: Client, name: string): Promise<void> {
-  const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
+  const state = await client.getState(prefix + name, { journal: false }).catch(ignoring("not_found"));
   if (state !== undefined && hasEnded(state.Status)) await deleteIfUnchanged(client, state);
 }
 
@@ -161,7 +161,7 @@ async function send(client: Client, name: string, verb: Verb, input: Plan | Repe
 async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Repeat | null = null): Promise<T> {
   const id = await send(client, name, verb, input);
   try {
-    return await client.result<T>(id, { wait: answerWait });
+    return await client.result<T>(id, { wait: responseWait });
   } catch (error) {
     // Only a trigger has a result. The other calls have succeeded, even if this client lacks the codec of the worker.
     const isUnread = isSlctError(error, "bad_answer") && verb !== "trigger";
@@ -169,7 +169,7 @@ async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Re
     // The message has created the object.
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;
-    const what = `\`${verb}\` of the schedule ${name} got no answer within ${answerWait}, and stays in its queue`;
+    const what = `\`${verb}\` of the schedule ${name} got no answer within ${responseWait}, and stays in its queue`;
     const advice = "Does a worker have `...scheduler.workflows`?";
     const option = verb === "set" ? " To go on without a worker, give `wait: false`." : "";
     throw new SlctError("not_ready", `${what}. ${advice}${option} (${error.message})`, {
@@ -184,11 +184,11 @@ async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Re
  * creates the object again.
  */
 async function deleteIfEmpty(client: Client, name: string): Promise<void> {
-  const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
+  const state = await client.getState(prefix + name, { journal: false }).catch(ignoring("not_found"));
   if (state?.Status !== "waiting" || Object.keys(state.Vars ?? {}).length > 0) return;
   await deleteIfUnchanged(client, state);
 }
 
 async function deleteIfUnchanged(client: Client, { ID, Version }: StateOut): Promise<void> {
-  await client.deleteState(ID, { force: true, ifVersion: Version }).catch(unless("version_mismatch", "not_found"));
+  await client.deleteState(ID, { force: true, ifVersion: Version }).catch(ignoring("version_mismatch", "not_found"));
 }

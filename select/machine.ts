@@ -170,8 +170,8 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
     settleState(txn, draft);
     if (txn.endsStep()) yield;
   }
-  const answer = handled.answer();
-  if (!recalled) remember(txn, answer);
+  const response = handled.answer();
+  if (!recalled) remember(txn, response);
   for (const draft of txn.states.values()) {
     sealState(txn, draft);
     if (txn.endsStep()) yield;
@@ -182,7 +182,7 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
   }
   if (txn.usesLimits) sealPools(txn);
   for (const [seq, drafts] of txn.grants) sealGrant(txn, seq, drafts);
-  return handled.repeated ? { ok: true, answer, repeated: true } : { ok: true, answer };
+  return handled.repeated ? { ok: true, answer: response, repeated: true } : { ok: true, answer: response };
 }
 
 function dispatch(txn: Txn, command: Command): Handled {

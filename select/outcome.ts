@@ -3,12 +3,12 @@
  */
 import type { ErrorCode } from "../protocol/errors.js";
 import type { Command } from "./command.js";
-import type { Chan, ChanId, Demand, PutAnswer, Raw, Ref, Result, State, StateId, Status } from "./types.js";
+import type { Chan, ChanId, Demand, PutResponse, Raw, Ref, Result, State, StateId, Status } from "./types.js";
 
 /** The answer to a request with a Request-Id, kept for its repetitions. */
 export interface Remembered {
   /** Absent while a plain request waits. While a `PUT ?wait` waits: the answer of the PUT alone. */
-  readonly answer?: Answer;
+  readonly answer?: EngineResponse;
   /** The first request still waits, with this demand. */
   readonly waiting?: { readonly demand: number };
   /** Of the PUT that created a state: the deadline that removes this record. From cluster version 4 on. */
@@ -16,17 +16,17 @@ export interface Remembered {
 }
 
 /** A state as its holder gets it. */
-export interface HandOut {
+export interface StateDelivery {
   readonly state: State;
   readonly data?: Raw;
 }
 
-export type Answer =
-  | PutAnswer
+export type EngineResponse =
+  | PutResponse
   /** States handed out in this entry; none if a poll found nothing and does not wait. `put`: with a `PUT ?wait`. */
-  | { readonly kind: "handOuts"; readonly handOuts: readonly HandOut[]; readonly put?: PutAnswer }
+  | { readonly kind: "handOuts"; readonly handOuts: readonly StateDelivery[]; readonly put?: PutResponse }
   /** The request waits: its answer comes with a later effect. `put`: the answer if its time is up before. */
-  | { readonly kind: "parked"; readonly put?: PutAnswer }
+  | { readonly kind: "parked"; readonly put?: PutResponse }
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "lease"; readonly token: string; readonly untilMs: number }
   | { readonly kind: "state"; readonly id: StateId; readonly status: Status; readonly version: number }
@@ -35,16 +35,16 @@ export type Answer =
   | { readonly kind: "group"; readonly outcomes: readonly Outcome[] }
   | { readonly kind: "done" };
 
-type Of<K extends Answer["kind"]> = Extract<Answer, { kind: K }>;
-type Written = PutAnswer | (Of<"handOuts" | "parked"> & { readonly put: PutAnswer });
+type Of<K extends EngineResponse["kind"]> = Extract<EngineResponse, { kind: K }>;
+type Written = PutResponse | (Of<"handOuts" | "parked"> & { readonly put: PutResponse });
 
 /** The answer to each kind of command, unless it is refused. */
-interface Answers {
+interface EngineResponses {
   put: Written;
   patch: Written;
   delete: Of<"done">;
   /** A heartbeat gets its lease, a lease by ID the state. */
-  lock: Of<"lease"> | (Of<"handOuts"> & { readonly handOuts: readonly [HandOut] });
+  lock: Of<"lease"> | (Of<"handOuts"> & { readonly handOuts: readonly [StateDelivery] });
   unlock: Of<"state">;
   pause: Of<"state">;
   resume: Of<"state">;
@@ -65,7 +65,7 @@ interface Answers {
   configure: Of<"done">;
 }
 
-export type AnswerOf<C extends Command> = Answers[C["kind"]];
+export type ResponseOf<C extends Command> = EngineResponses[C["kind"]];
 
 /** The keys of `details` are spelled as in the API: they become members of the problem document. */
 export interface Refusal {
@@ -77,14 +77,14 @@ export interface Refusal {
   readonly result?: Result;
 }
 
-export interface Acceptance<A extends Answer = Answer> {
+export interface Acceptance<A extends EngineResponse = EngineResponse> {
   readonly ok: true;
   readonly answer: A;
   /** This is the answer to an earlier request, which this one repeats. */
   readonly repeated?: boolean;
 }
 
-export type Outcome<A extends Answer = Answer> = Acceptance<A> | Refusal;
+export type Outcome<A extends EngineResponse = EngineResponse> = Acceptance<A> | Refusal;
 
 /** What happens to states and channels, as the event feed tells it. */
 export const eventTypes = [
@@ -105,7 +105,7 @@ export type EventType = (typeof eventTypes)[number];
 
 export type Effect =
   /** A demand got these states, in this order: the nodes of its holders answer them. */
-  | { readonly kind: "granted"; readonly demand: Demand; readonly handOuts: readonly HandOut[] }
+  | { readonly kind: "granted"; readonly demand: Demand; readonly handOuts: readonly StateDelivery[] }
   /** A plain request that waited got its result. */
   | { readonly kind: "answered"; readonly holders: readonly Ref[]; readonly result: Result }
   /** These requests repeated one whose time is up: they answer that nothing came. */
@@ -156,14 +156,14 @@ export function refuse(code: ErrorCode, message: string, details?: Refusal["deta
 /** `answer` is called after all states of the entry have their final status and version. */
 export interface Accepted {
   readonly ok: true;
-  readonly answer: () => Answer;
+  readonly answer: () => EngineResponse;
   readonly repeated?: boolean;
 }
 
 export type Handled = Accepted | Refusal;
 
-export function accept(answer: () => Answer): Accepted {
-  return { ok: true, answer };
+export function accept(respond: () => EngineResponse): Accepted {
+  return { ok: true, answer: respond };
 }
 
 export const done: Accepted = accept(() => ({ kind: "done" }));

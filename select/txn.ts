@@ -42,7 +42,7 @@ export interface OwnWait {
   /** Without `ref` it takes the state in this entry or not at all. */
   readonly wait: Pick<StateWait, "leaseMs"> & Partial<StateWait>;
   /** Set by states/settle.ts if the request gets the state in this entry. Otherwise it is parked. */
-  handedOut: boolean;
+  delivered: boolean;
 }
 
 export interface TxnOptions {

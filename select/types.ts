@@ -218,7 +218,7 @@ export interface State {
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
   /** The last accepted put-back: if it is repeated, it gets the same answer. */
-  readonly lastPut?: { readonly lock: string; readonly digest: string; readonly answer: PutAnswer };
+  readonly lastPut?: { readonly lock: string; readonly digest: string; readonly answer: PutResponse };
   /** Of the hidden state of a plain request (states/anonymous.ts): its {@link Demand}. It is never listed or handed out. */
   readonly anonymous?: { readonly demand: number };
   /** Key of the armed removal of a state that has ended. */
@@ -268,7 +268,7 @@ export interface Packed {
   /** The full pages of its history. */
   readonly history?: readonly string[];
   /** The remembered response to its start. It counts until the deadline, which has no record meanwhile. */
-  readonly start?: { readonly answer: PutAnswer; readonly deadlineKey: string };
+  readonly start?: { readonly answer: PutResponse; readonly deadlineKey: string };
 }
 
 /** Where a channel differs from an empty one without a buffer, which its state alone owns. */
@@ -434,7 +434,7 @@ export type SpawnReport =
   | { readonly id: StateId; readonly status: Status; readonly version: number }
   | { readonly id: StateId; readonly code: "exists" };
 
-export interface PutAnswer {
+export interface PutResponse {
   readonly kind: "put";
   readonly created: boolean;
   readonly id: StateId;

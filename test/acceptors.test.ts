@@ -51,13 +51,13 @@ test("clients that come one after the other start no helper", async () => {
 test("a stop frees the port, and waits for the requests of all handles", async () => {
   const { server, port, waiting, crowd, untilCopied, close } = await open();
   await untilCopied();
-  const answers = crowd("/wait");
+  const responses = crowd("/wait");
   while (waiting.length < 64) await once(server, "request");
   const closed = close().then(() => waiting.filter((res) => !res.writableEnded).length);
   while (server.listening) await new Promise((resolve) => setImmediate(resolve));
   expect(await isRefused(port)).toContain("ECONNREFUSED");
   for (const res of waiting) await once(res.end("late"), "close");
-  expect([await closed, new Set((await answers).map(({ body }) => body))]).toEqual([0, new Set(["late"])]);
+  expect([await closed, new Set((await responses).map(({ body }) => body))]).toEqual([0, new Set(["late"])]);
 });
 
 test("without a helper the server goes on, and says so once", async () => {

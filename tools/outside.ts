@@ -22,10 +22,10 @@ export class Outside {
   readonly #server: Server;
   #waiting: { readonly count: number; readonly wake: () => void }[] = [];
 
-  private constructor(server: Server, answerMs: number) {
+  private constructor(server: Server, responseMs: number) {
     this.#server = server;
     this.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const answer = (request: IncomingMessage, response: ServerResponse) => {
+    const respond = (request: IncomingMessage, response: ServerResponse) => {
       const { pathname, searchParams } = new URL(request.url ?? "/", this.url);
       this.attempts += 1;
       request.resume();
@@ -40,14 +40,14 @@ export class Outside {
         request.socket.destroy();
       } else response.end("done");
     };
-    server.on("request", answerMs === 0 ? answer : (...args) => void setTimeout(answer, answerMs, ...args));
+    server.on("request", responseMs === 0 ? respond : (...args) => void setTimeout(respond, responseMs, ...args));
   }
 
-  /** @param answerMs how long each request takes */
-  static async open(answerMs = 0): Promise<Outside> {
+  /** @param responseMs how long each request takes */
+  static async open(responseMs = 0): Promise<Outside> {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    return new Outside(server, answerMs);
+    return new Outside(server, responseMs);
   }
 
   /** Resolves when this many effects have happened. */

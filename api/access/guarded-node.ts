@@ -6,8 +6,8 @@
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import { prefixOf } from "../../protocol/names.js";
-import type { Pulse } from "../../protocol/worker-heartbeat.js";
-import type { Answer, AnswerOf } from "../../select/outcome.js";
+import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
+import type { EngineResponse, ResponseOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./token-checks.js";
 import { beyond } from "./budget.js";
@@ -70,15 +70,15 @@ export class GuardedNode implements Node {
     return this.#node.nowMs();
   }
 
-  async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
+  async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<ResponseOf<C>>> {
     const token = this.#token;
     checkCommand(token, command);
     const admission = this.#lastAdmission || needsAdmission(token, command) ? await this.#admitInTurn(command) : {};
     const committed = await this.#node.submit(admitted(token, command, admission), mayShare);
-    return answerOf(token, command, admission, committed);
+    return responseOf(token, command, admission, committed);
   }
 
-  async submitAndWait<C extends Waitable>(build: (ref: Ref) => C, options: Waiting): Promise<Committed<AnswerOf<C>>> {
+  async submitAndWait<C extends Waitable>(build: (ref: Ref) => C, options: Waiting): Promise<Committed<ResponseOf<C>>> {
     const [token, command] = [this.#token, build(noRef)];
     const check = () => checkCommand(this.#token, command);
     check();
@@ -88,7 +88,7 @@ export class GuardedNode implements Node {
     const committed: Committed = await this.#wait(check, options, (how) => this.#node.submitAndWait(final, how));
     if (!hasTakenEffect(committed)) check();
     if (!mayWait && hasFoundNothing(command, committed)) throw beyond(token, "waits");
-    return answerOf(token, command, admission, committed as Committed<AnswerOf<C>>);
+    return responseOf(token, command, admission, committed as Committed<ResponseOf<C>>);
   }
 
   sharesId(request: Parameters<Node["sharesId"]>[0]): Promise<boolean> {
@@ -152,15 +152,17 @@ export class GuardedNode implements Node {
     return events;
   }
 
-  pulse(pulse: Pulse): Pulse {
+  workerHeartbeat(workerHeartbeat: WorkerHeartbeat): WorkerHeartbeat {
     const { admin, write } = this.#token.rights;
     checkRead(this.#token, true, write[0] ?? "");
-    return this.#node.pulse(admin ? pulse : { worker: pulse.worker, prefixes: write.toSorted() });
+    return this.#node.workerHeartbeat(
+      admin ? workerHeartbeat : { worker: workerHeartbeat.worker, prefixes: write.toSorted() },
+    );
   }
 
   /** It follows pulses, which were checked. */
-  hangUp(pulse: Pulse): ReturnType<Node["hangUp"]> {
-    return this.#node.hangUp(pulse);
+  hangUp(workerHeartbeat: WorkerHeartbeat): ReturnType<Node["hangUp"]> {
+    return this.#node.hangUp(workerHeartbeat);
   }
 
   async change(request: Parameters<Node["change"]>[0]): ReturnType<Node["change"]> {
@@ -259,7 +261,12 @@ function admitted<C extends Command>(token: Token, command: C, admission: Admiss
   return signCallbacks(Object.assign({}, command, admission), token);
 }
 
-function answerOf<A extends Answer>(token: Token, command: Command, admission: Admission, committed: Committed<A>) {
+function responseOf<A extends EngineResponse>(
+  token: Token,
+  command: Command,
+  admission: Admission,
+  committed: Committed<A>,
+) {
   return visibleOutcome(token, admission.ifVersion === 0 ? withoutRoom(token, command, committed) : committed);
 }
 
@@ -281,8 +288,8 @@ function hasFoundNothing({ kind }: Waitable, { outcome }: Committed): boolean {
  */
 function hasTakenEffect({ outcome }: Committed): boolean {
   if (!outcome.ok) return false;
-  const { answer } = outcome;
-  return answer.kind === "parked" ? answer.put !== undefined : answer.kind !== "handOuts";
+  const { answer: response } = outcome;
+  return response.kind === "parked" ? response.put !== undefined : response.kind !== "handOuts";
 }
 
 async function* checked(pieces: AsyncIterable<Uint8Array>, check: () => void): AsyncGenerator<Uint8Array> {

@@ -4,7 +4,7 @@
  */
 import type { Committed, Node } from "../../cluster/node.js";
 import type { Command, PutCommand } from "../../select/command.js";
-import { refuse, type Answer } from "../../select/outcome.js";
+import { refuse, type EngineResponse } from "../../select/outcome.js";
 import { checkFeature } from "../features.js";
 import { beyond, type Budget } from "./budget.js";
 import { checkedTakes, hasDoubtfulTakes } from "./definitions.js";
@@ -55,7 +55,11 @@ async function usesExistingId(command: Command, node: Node): Promise<boolean> {
  * @param command as the client sent it
  * @throws HttpRefusal 429
  */
-export function withoutRoom<A extends Answer>(token: Token, command: Command, committed: Committed<A>): Committed<A> {
+export function withoutRoom<A extends EngineResponse>(
+  token: Token,
+  command: Command,
+  committed: Committed<A>,
+): Committed<A> {
   const { index, outcome } = committed;
   if (outcome.ok || outcome.code !== "version_mismatch") return committed;
   const isCreate = command.kind === "put" && command.lock === undefined && command.ifVersion === undefined;

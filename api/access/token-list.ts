@@ -78,7 +78,7 @@ export class TokenList {
    * The answer of a callback has the rights of the token that has set the callback, and its limit of states.
    * @throws SlctError `forbidden`, `overloaded`
    */
-  async checkAnswer<C extends Command>(command: C, sent: State, node: Pick<Node, "state" | "states">): Promise<C> {
+  async checkResponse<C extends Command>(command: C, sent: State, node: Pick<Node, "state" | "states">): Promise<C> {
     const token = this.#setterOf(sent);
     if (token === undefined) return command;
     checkCommand(token, command);

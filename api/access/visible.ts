@@ -4,37 +4,37 @@
  */
 import type { Committed } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import type { Answer } from "../../select/outcome.js";
-import type { Chan, PutAnswer } from "../../select/types.js";
+import type { EngineResponse } from "../../select/outcome.js";
+import type { Chan, PutResponse } from "../../select/types.js";
 import { visibleTo } from "./rights.js";
 import type { Token } from "./tokens.js";
 
 /** @throws SlctError `forbidden` */
-export function visibleOutcome<A extends Answer>(token: Token, committed: Committed<A>): Committed<A> {
+export function visibleOutcome<A extends EngineResponse>(token: Token, committed: Committed<A>): Committed<A> {
   const { outcome } = committed;
   if (!outcome.ok || (outcome.repeated !== true && outcome.answer.kind !== "chan")) return committed;
-  return { ...committed, outcome: { ...outcome, answer: visibleAnswer(token, outcome.answer) as A } };
+  return { ...committed, outcome: { ...outcome, answer: visibleResponse(token, outcome.answer) as A } };
 }
 
-function visibleAnswer(token: Token, answer: Answer): Answer {
-  switch (answer.kind) {
+function visibleResponse(token: Token, response: EngineResponse): EngineResponse {
+  switch (response.kind) {
     case "chan":
-      return withVisibleOwners(token, answer);
+      return withVisibleOwners(token, response);
     case "put":
-      return withVisibleSpawned(token, answer);
+      return withVisibleSpawned(token, response);
     case "parked":
     case "handOuts":
-      return answer.put ? { ...answer, put: withVisibleSpawned(token, answer.put) } : answer;
+      return response.put ? { ...response, put: withVisibleSpawned(token, response.put) } : response;
     case "result": {
-      const { op, chan } = answer.result;
-      if (op === "time" || chan == null || sees(token, chan)) return answer;
+      const { op, chan } = response.result;
+      if (op === "time" || chan == null || sees(token, chan)) return response;
       throw new SlctError("forbidden", `The token ${token.name} may not read the first answer to this Request-Id.`);
     }
     case "done":
     case "group":
     case "lease":
     case "state":
-      return answer;
+      return response;
   }
 }
 
@@ -44,7 +44,7 @@ export function withVisibleOwners<T extends { readonly chan: Chan }>(token: Toke
   return owners ? { ...record, chan: { ...chan, owners } } : record;
 }
 
-function withVisibleSpawned(token: Token, put: PutAnswer): PutAnswer {
+function withVisibleSpawned(token: Token, put: PutResponse): PutResponse {
   return put.spawned ? { ...put, spawned: put.spawned.filter(({ id }) => sees(token, id)) } : put;
 }
 

@@ -16,7 +16,7 @@ import { problemBody, toProblem } from "../problem.js";
 import { joinChunks, type Chunk } from "../wire/json-writer.js";
 import { isNull, rawOf } from "../wire/parts.js";
 import { refuse } from "../wire/values.js";
-import { answerBytesMax, bytesPerTurn, takers } from "./batch.js";
+import { responseBytesMax, bytesPerTurn, takers } from "./batch.js";
 
 type Item = BodyOf<"LinesItem">;
 
@@ -49,15 +49,15 @@ class Lines {
   }
 
   async run(items: readonly Item[]): Promise<void> {
-    const answers = items.length === 0 ? [this.#probe()] : [];
+    const responses = items.length === 0 ? [this.#probe()] : [];
     let bytes = 0;
     for (const [position, item] of items.entries()) {
       if (this.#signal.aborted) break;
-      answers.push(this.#answer(item, position));
+      responses.push(this.#respond(item, position));
       bytes += rawOf(item.Body)?.length ?? 0;
       if (bytes >= bytesPerTurn) bytes = await nextTurn(0);
     }
-    await Promise.all(answers);
+    await Promise.all(responses);
     clearTimeout(this.#nudge);
     this.#whole.res.end(this.#take());
   }
@@ -69,7 +69,7 @@ class Lines {
   }
 
   /** Never rejects. */
-  async #answer(item: Item, position: number): Promise<void> {
+  async #respond(item: Item, position: number): Promise<void> {
     const { api, res } = this.#whole;
     const labels = { route: linesPath, method: item.Method, code: "ok" };
     const warnings = new Set<string>();
@@ -83,9 +83,9 @@ class Lines {
       const problem = toProblem(error, item.Path.split("?", 1)[0]);
       reply = { status: problem.status, body: problemBody(error, problem) };
     }
-    api.metrics.answers.inc(labels);
+    api.metrics.responses.inc(labels);
     const { status, headers, body } = reply;
-    const isFull = body.length > smallBytesMax && this.#unsentBytes + res.writableLength > answerBytesMax;
+    const isFull = body.length > smallBytesMax && this.#unsentBytes + res.writableLength > responseBytesMax;
     if (isFull && isRepeatable(item)) return this.#write(`{"Request":${position},"Repeat":true}\n`);
     const index = headers?.["Slct-Index"] ?? api.node.appliedIndex;
     const warning = warnings.size === 0 ? "" : `,"Warning":${JSON.stringify([...warnings].join(", "))}`;

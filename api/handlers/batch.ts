@@ -29,24 +29,24 @@ const sharedBytesMax = 2048;
 export const takers = /\/(recv|select|lock)(\?|$)/;
 const takersMax = 32;
 /** With so much in its answer, a batch refuses its remaining requests. */
-export const answerBytesMax = 4 * 1024 * 1024;
+export const responseBytesMax = 4 * 1024 * 1024;
 
 export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promise<Reply> {
   const { Requests, ShareIndex } = await neededBodyOf(exchange, "BatchBody");
   if (Requests.length > requestsMax) throw new SlctError("too_many", `A batch has at most ${requestsMax} requests.`);
   await reachMinIndex(exchange);
   const batch = new Batch(exchange, changes, ShareIndex === true);
-  const answers: Promise<Chunk[]>[] = [];
+  const responses: Promise<Chunk[]>[] = [];
   let [taking, turn] = [0, 0];
   for (const [position, item] of Requests.entries()) {
     // Nobody would get the values that it receives.
     if (exchange.res.destroyed) break;
-    await new Promise<void>((next) => answers.push(batch.answer(item, position, next)));
-    if (takers.test(item.Path) && ++taking % takersMax === 0) await Promise.all(answers);
+    await new Promise<void>((next) => responses.push(batch.answer(item, position, next)));
+    if (takers.test(item.Path) && ++taking % takersMax === 0) await Promise.all(responses);
     turn += Math.max(1 / requestsPerTurn, (rawOf(item.Body)?.length ?? 0) / bytesPerTurn);
     if (turn >= 1) turn = await nextTurn(0);
   }
-  const body = ['{"Answers":[', ...(await Promise.all(answers)).flat(), "]}"];
+  const body = ['{"Answers":[', ...(await Promise.all(responses)).flat(), "]}"];
   return { ...chunks(200, body, exchange.api.node.appliedIndex), changed: false };
 }
 
@@ -56,7 +56,7 @@ class Batch {
   readonly #shares: boolean;
   /** Begins the Request-Id of requests that have none of their own. */
   readonly #name: string | undefined;
-  #answerBytes = 0;
+  #responseBytes = 0;
 
   constructor(whole: Exchange, changes: InnerRoutes, shares: boolean) {
     const { requestId } = preconditionsOf(whole.req);
@@ -80,14 +80,14 @@ class Batch {
       reply = { status: problem.status, body: problemBody(error, problem) };
     }
     next();
-    this.#answerBytes += reply.body.length;
+    this.#responseBytes += reply.body.length;
     const index = reply.headers?.["Slct-Index"] ?? api.node.appliedIndex;
     return [`${position === 0 ? "" : ","}{"Status":${reply.status},"Index":${index},"Body":`, reply.body, "}"];
   }
 
   #open(item: Item, position: number, onSubmit: () => void): [Handler, Exchange] {
     const { api, caller, req: whole } = this.#whole;
-    if (this.#answerBytes > answerBytesMax)
+    if (this.#responseBytes > responseBytesMax)
       throw new SlctError("overloaded", "The answer of the batch is full; nothing was done. Send this request again.");
     // The batch itself has counted for the first one.
     if (caller && position > 0) api.access.callerOf(whole, "names", true);

@@ -47,9 +47,9 @@ async function changed(exchange: Exchange, command: Extract<Command, { kind: "ma
   await reachMinIndex(exchange);
   await refusePlainValues(exchange, command);
   const committed = await submit(exchange, command);
-  const { answer, repeated } = accepted(committed);
-  const status = command.kind === "make" && answer.created && repeated !== true ? 201 : 200;
-  return json(status, channelOut(answer.chan, answer.oldestWaiterMs), committed.index);
+  const { answer: response, repeated } = accepted(committed);
+  const status = command.kind === "make" && response.created && repeated !== true ? 201 : 200;
+  return json(status, channelOut(response.chan, response.oldestWaiterMs), committed.index);
 }
 
 export async function dropChan(exchange: Exchange): Promise<Reply> {

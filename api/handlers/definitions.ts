@@ -4,7 +4,7 @@
 import { definitionId, definitionsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { isProcessName } from "../../protocol/names.js";
+import { isWorkflowName } from "../../protocol/names.js";
 import { declare, removeDefinition } from "../../runs/requests/definitions.js";
 import { stateOf } from "../../runs/requests/states.js";
 import { checkRead } from "../access/rights.js";
@@ -16,20 +16,20 @@ import type { RunHandler } from "./runs.js";
 
 export const getDefinitions: RunHandler = async (exchange, service) => {
   const state = await stateOf(service, definitionId(typeIn(exchange)));
-  return answer(exchange, definitionsIn(state?.Data));
+  return respond(exchange, definitionsIn(state?.Data));
 };
 
 export const putDefinition: RunHandler = async (exchange, service) => {
   const type = changedType(exchange);
   const definition = definitionOf(splitId(type).id, await neededBodyOf(exchange, "DefinitionBody"));
   await checkFeature(exchange.api.node, "takes");
-  return answer(exchange, await declare(service, type, [definition]));
+  return respond(exchange, await declare(service, type, [definition]));
 };
 
 export const deleteDefinition: RunHandler = async (exchange, service) => {
   const { query } = exchange;
   const name = nameOf(filterOf(query, "version"), filterOf(query, "activity"));
-  return answer(exchange, await removeDefinition(service, changedType(exchange), name));
+  return respond(exchange, await removeDefinition(service, changedType(exchange), name));
 };
 
 /** A request that would change nothing needs the right too. */
@@ -41,11 +41,11 @@ function changedType(exchange: Exchange): string {
 
 function typeIn({ params }: Exchange): string {
   const type = params["type"] ?? "";
-  if (isProcessName(splitId(type).id)) return type;
+  if (isWorkflowName(splitId(type).id)) return type;
   throw new SlctError("bad_id", "The name of a workflow or a queue has letters, digits, dots, dashes and underscores.");
 }
 
-function answer(exchange: Exchange, list: readonly DefinitionOut[]): Reply {
+function respond(exchange: Exchange, list: readonly DefinitionOut[]): Reply {
   const Definitions = list.map((one) => ({ ...one, Type: typeIn(exchange) }));
   return json(200, { Definitions }, exchange.api.node.appliedIndex);
 }

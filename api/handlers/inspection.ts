@@ -4,7 +4,7 @@
 import type { Question } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
-import { isProcessName } from "../../protocol/names.js";
+import { isWorkflowName } from "../../protocol/names.js";
 import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.js";
 import { present } from "../../protocol/frozen/present.js";
 import { cursorOf, cursorText, filterOf, limitOf, msOf, typesMax, type Query } from "../wire/query.js";
@@ -39,7 +39,7 @@ function typesOf(query: Query, prefix: string): string[] | undefined {
   if (names === undefined) return undefined;
   if (names.length > typesMax) refuse(`types has at most ${typesMax} names. Use a prefix for more.`);
   if (prefix !== namespaceOf(prefix)) refuse('With types, prefix can only be a namespace, such as "shop:".');
-  const wrong = names.find((name) => !isProcessName(name));
+  const wrong = names.find((name) => !isWorkflowName(name));
   if (wrong !== undefined) {
     const example = "prefix=shop:&types=order,mail";
     refuse(`${JSON.stringify(wrong)} is not the name of a workflow or a queue. Write them like this: ${example}.`);

@@ -3,7 +3,7 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import type { HandOut } from "../../select/outcome.js";
+import type { StateDelivery } from "../../select/outcome.js";
 import { senderOf } from "../../protocol/worker-heartbeat.js";
 import type { LeasesOut } from "../../protocol/responses.js";
 import {
@@ -29,7 +29,7 @@ import { namedWorkerOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
 import { forWorker } from "../restored.js";
-import { handOutChunks } from "../wire/responses.js";
+import { deliveryChunks } from "../wire/responses.js";
 
 export async function pollStates(exchange: Exchange): Promise<Reply> {
   const { api, query } = exchange;
@@ -54,14 +54,14 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
     }),
     { waitMs, signal: signalOf(exchange) },
   );
-  const { answer } = accepted(committed);
-  const handOuts = answer.kind === "handOuts" ? answer.handOuts : [];
+  const { answer: response } = accepted(committed);
+  const deliveries = response.kind === "handOuts" ? response.handOuts : [];
   const reply = chunks(
     200,
-    await listChunks(handOuts, (one) => chunksOf(exchange, forWorker(one, api.node.restore))),
+    await listChunks(deliveries, (one) => chunksOf(exchange, forWorker(one, api.node.restore))),
     committed.index,
   );
-  return handOuts.length > 0 ? reply : { ...reply, changed: false };
+  return deliveries.length > 0 ? reply : { ...reply, changed: false };
 }
 
 /** With a lock it extends the lease (a heartbeat); without one it takes a lease by hand. */
@@ -73,16 +73,17 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const command = lockCommand(body, { id, given, forMs });
   const worker = workerOf(exchange.req);
   const committed = await submit(exchange, { ...command, worker });
-  const { answer } = accepted(committed);
-  if (answer.kind === "lease") return json(200, { Lock: answer.token, LockUntil: answer.untilMs }, committed.index);
-  const [handOut] = answer.handOuts;
+  const { answer: response } = accepted(committed);
+  if (response.kind === "lease")
+    return json(200, { Lock: response.token, LockUntil: response.untilMs }, committed.index);
+  const [delivery] = response.handOuts;
   // A client that locks a run to repair it compares the hand-out with the state that it has read.
-  const shown = worker === undefined ? handOut : forWorker(handOut, exchange.api.node.restore);
-  return chunks(200, chunksOf(exchange, shown), committed.index, etag(handOut.state.version));
+  const shown = worker === undefined ? delivery : forWorker(delivery, exchange.api.node.restore);
+  return chunks(200, chunksOf(exchange, shown), committed.index, etag(delivery.state.version));
 }
 
-function chunksOf(exchange: Exchange, handOut: HandOut): Chunk[] {
-  return handOutChunks({ ...handOut, state: lightened(exchange, handOut.state) });
+function chunksOf(exchange: Exchange, delivery: StateDelivery): Chunk[] {
+  return deliveryChunks({ ...delivery, state: lightened(exchange, delivery.state) });
 }
 
 /** A page is one of all running states, so it can be empty and have a cursor. */
@@ -101,9 +102,9 @@ export async function listLeases(exchange: Exchange): Promise<Reply> {
 }
 
 /** A node that is not ready could not end the leases in time, so it sends the worker to another one. */
-export function takePulse({ api, req }: Exchange): Reply {
-  const pulse = api.node.pulse({ worker: namedWorkerOf(req), prefixes: [""] });
-  watchHangUp(req.socket, senderOf(pulse), () => api.node.hangUp(pulse));
+export function takeWorkerHeartbeat({ api, req }: Exchange): Reply {
+  const workerHeartbeat = api.node.workerHeartbeat({ worker: namedWorkerOf(req), prefixes: [""] });
+  watchHangUp(req.socket, senderOf(workerHeartbeat), () => api.node.hangUp(workerHeartbeat));
   if (api.drain.begun || !api.node.ready())
     throw new SlctError(
       "no_leader",

@@ -92,10 +92,10 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
           waitMs,
           signal: signalOf(exchange),
         });
-  const { answer } = accepted(committed);
-  if (answer.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
-  if (answer.result.op === "send" && answer.result.chan) await wakeForSignal(api.node, answer.result.chan);
-  const reply = () => chunks(200, resultChunks(answer.result), committed.index);
+  const { answer: response } = accepted(committed);
+  if (response.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
+  if (response.result.op === "send" && response.result.chan) await wakeForSignal(api.node, response.result.chan);
+  const reply = () => chunks(200, resultChunks(response.result), committed.index);
   // A channel that is closed gives its value to all who wait.
-  return (answer.result.data?.length ?? 0) < largeBytesMin ? reply() : api.memory.records.run(reply);
+  return (response.result.data?.length ?? 0) < largeBytesMin ? reply() : api.memory.records.run(reply);
 }

@@ -5,8 +5,8 @@
 import { runStatuses } from "../../protocol/runs.js";
 import { isEnd } from "../../runs/views/summary.js";
 import { isReached, runOut, type RunValues, type Wait } from "../../runs/requests/read.js";
-import type { Service } from "../../runs/requests/service.js";
-import { apart, seeRun } from "../../runs/requests/states.js";
+import type { StateApi } from "../../runs/requests/service.js";
+import { apart, loadRun } from "../../runs/requests/states.js";
 import { freshen, idOf, json, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../exchange.js";
 import { afterOf, oneOf } from "../wire/query.js";
 
@@ -16,7 +16,7 @@ const untils = [...runStatuses, "ended"] as const;
 type Look = Reply | { readonly version: number; readonly isPaused: boolean };
 
 /** After the wait it answers the run as it is. */
-export async function getRun(exchange: Exchange, service: Service): Promise<Reply> {
+export async function getRun(exchange: Exchange, service: StateApi): Promise<Reply> {
   const { api, query } = exchange;
   const { node, memory } = api;
   const id = idOf(exchange);
@@ -43,11 +43,11 @@ interface Question extends Wait {
   readonly values: RunValues | undefined;
 }
 
-async function lookAt(exchange: Exchange, service: Service, wait: Question): Promise<Look> {
-  const seen = await seeRun(service, idOf(exchange), { consistency: "stale" });
-  const { Version, Status, PausedReason } = seen.state;
-  const run = { Version, Status: seen.status, ...(PausedReason !== undefined && { PausedReason }) };
+async function lookAt(exchange: Exchange, service: StateApi, wait: Question): Promise<Look> {
+  const view = await loadRun(service, idOf(exchange), { consistency: "stale" });
+  const { Version, Status, PausedReason } = view.state;
+  const run = { Version, Status: view.status, ...(PausedReason !== undefined && { PausedReason }) };
   // A wait that brings no change was cut short: its client has left, or the node stops.
   if (!isReached(run, wait) && Version !== wait.before) return { version: Version, isPaused: Status === "paused" };
-  return withBuffer(json(200, await runOut(service, seen, wait.values), exchange.api.node.appliedIndex));
+  return withBuffer(json(200, await runOut(service, view, wait.values), exchange.api.node.appliedIndex));
 }

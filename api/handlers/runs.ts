@@ -15,7 +15,7 @@ import type { RepairOptions } from "../../runs/requests/repair.js";
 import { resumeRun } from "../../runs/requests/resume.js";
 import { settle } from "../../runs/requests/settle.js";
 import { retryOrTryNow } from "../../runs/requests/try-now.js";
-import type { Service } from "../../runs/requests/service.js";
+import type { StateApi } from "../../runs/requests/service.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { newRun, startRun } from "../../runs/requests/start.js";
 import { checkChange } from "../../runs/requests/states.js";
@@ -28,7 +28,7 @@ import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply }
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import {
   forkOf,
-  letterOf,
+  storedSignalOf,
   outcomeOf,
   pointOf,
   selectionOf,
@@ -40,9 +40,9 @@ import {
 import { refuse } from "../wire/values.js";
 import { checkPlainStart, mayReadRun } from "./start-only.js";
 
-export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply | undefined>;
+export type RunHandler = (exchange: Exchange, service: StateApi) => Promise<Reply | undefined>;
 
-function answer({ api }: Exchange, value: object, { status = 200, isChanged = true } = {}): Reply {
+function respond({ api }: Exchange, value: object, { status = 200, isChanged = true } = {}): Reply {
   return { ...json(status, value, api.node.appliedIndex), ...(!isChanged && { changed: false }) };
 }
 
@@ -57,7 +57,7 @@ export const getTimeline: RunHandler = async (exchange, service) => {
     values: oneOf(valueModes, filterOf(query, "values"), "values"),
     items: flagOf(query, "items"),
   };
-  return answer(exchange, await readTimeline(service, idOf(exchange), page));
+  return respond(exchange, await readTimeline(service, idOf(exchange), page));
 };
 
 /** `GET /state` checks the filters that are passed on as text. */
@@ -71,7 +71,7 @@ export const getRuns: RunHandler = async (exchange, service) => {
     counts: flagOf(query, "counts"),
     limit: limitOf(query),
   });
-  return answer(exchange, runs);
+  return respond(exchange, runs);
 };
 
 // --------------------------------------------------------------------------------------------------------- changing
@@ -88,7 +88,7 @@ export const putRun: RunHandler = async (exchange, service) => {
   const start = startOf(await bodyOf(exchange, "StartBody"));
   checkPlainStart(exchange, start);
   const { isCreated, run } = await startRun(service, id, { ...start, requestId });
-  return answer(exchange, mayReadRun(exchange) ? run : { ID: id }, {
+  return respond(exchange, mayReadRun(exchange) ? run : { ID: id }, {
     status: isCreated ? 201 : 200,
     isChanged: isCreated,
   });
@@ -98,11 +98,11 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const body = await neededBodyOf(exchange, "TellBody");
   const inbox = textOf(body.Inbox, "Inbox") ?? "";
-  const message = { inbox, letter: letterOf(body), from: exchange.caller?.name, requestId };
+  const message = { inbox, storedSignal: storedSignalOf(body), from: exchange.caller?.name, requestId };
   if (body.Start == null) {
     if (body.IfEnded != null) refuse('IfEnded needs Start. For a run without an input, send "Start": {}.');
     await tell(service, id, message);
-    return answer(exchange, { ID: id, Inbox: inbox });
+    return respond(exchange, { ID: id, Inbox: inbox });
   }
   if (body.IfEnded != null) checkChange(service, id, "restart");
   const start = startOf(body.Start);
@@ -110,7 +110,7 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const ifEnded = body.IfEnded ?? undefined;
   const run = await newRun(service, id, start);
   const how = { run: { ...run, data: withRestart(run.data, ifEnded) }, callback: start.Callback, ifEnded };
-  return answer(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
+  return respond(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
 };
 
 export const askRun: RunHandler = async (exchange, service) => {
@@ -118,9 +118,15 @@ export const askRun: RunHandler = async (exchange, service) => {
   const body = await neededBodyOf(exchange, "AskBody");
   const name = textOf(body.Name, "Name") ?? "";
   const waitMs = filterOf(exchange.query, "wait") === undefined ? askWaitMs : waitMsOf(exchange);
-  const got = await ask(service, id, { name, letter: letterOf(body), from: exchange.caller?.name, requestId, waitMs });
+  const got = await ask(service, id, {
+    name,
+    storedSignal: storedSignalOf(body),
+    from: exchange.caller?.name,
+    requestId,
+    waitMs,
+  });
   if ("why" in got) throw new SlctError(got.why, got.error.message, { reason: got.error.code });
-  return answer(exchange, { ID: id, Name: name, Data: got.value } satisfies AnsweredOut);
+  return respond(exchange, { ID: id, Name: name, Data: got.value } satisfies AnsweredOut);
 };
 
 export const cancelRun: RunHandler = async (exchange, service) => {
@@ -128,7 +134,7 @@ export const cancelRun: RunHandler = async (exchange, service) => {
   checkChange(service, id, "cancel");
   const reason = valueOf((await bodyOf(exchange, "CancelBody")).Reason, "Reason");
   const isChanged = await cancel(service, id, { reason, requestId });
-  return answer(exchange, await readRun(service, id), { isChanged });
+  return respond(exchange, await readRun(service, id), { isChanged });
 };
 
 export const terminateRun: RunHandler = async (exchange, service) => {
@@ -136,7 +142,7 @@ export const terminateRun: RunHandler = async (exchange, service) => {
   checkChange(service, id, "terminate");
   const reason = textOf((await bodyOf(exchange, "TerminateBody")).Reason, "Reason");
   const isChanged = await terminate(service, id, { reason, requestId });
-  return answer(exchange, await readRun(service, id), { isChanged });
+  return respond(exchange, await readRun(service, id), { isChanged });
 };
 
 function repairOf(
@@ -153,7 +159,7 @@ export const retryRun: RunHandler = async (exchange, service) => {
   checkChange(service, id, "retry");
   const own = { from: pointOf(body.From), isNow: body.Now, dropsSignals: body.DropSignals, isForced: body.Force };
   const retried = await retryOrTryNow(service, id, { ...options, ...own });
-  return answer(exchange, retried, { isChanged: !body.DryRun });
+  return respond(exchange, retried, { isChanged: !body.DryRun });
 };
 
 export const settleStep: RunHandler = async (exchange, service) => {
@@ -163,7 +169,7 @@ export const settleStep: RunHandler = async (exchange, service) => {
     textOf(body.Step?.toString(), "Step") ?? refuse("Give Step: the name of a step, or its Op in the timeline.");
   checkChange(service, id, "settle");
   const settled = await settle(service, id, { ...options, step, outcome: outcomeOf(body), isForced: body.Force });
-  return answer(exchange, settled, { isChanged: !body.DryRun });
+  return respond(exchange, settled, { isChanged: !body.DryRun });
 };
 
 export const resetRun: RunHandler = async (exchange, service) => {
@@ -176,13 +182,13 @@ export const resetRun: RunHandler = async (exchange, service) => {
     isForced: body.Force,
   };
   checkChange(service, id, "reset");
-  return answer(exchange, await reset(service, id, { ...options, ...own }), { isChanged: !body.DryRun });
+  return respond(exchange, await reset(service, id, { ...options, ...own }), { isChanged: !body.DryRun });
 };
 
 export const resumePausedRun: RunHandler = async (exchange, service) => {
   const { id, ...options } = repairOf(exchange, await bodyOf(exchange, "ResumeRunBody"));
   const resumed = await resumeRun(service, id, options);
-  return answer(exchange, resumed, { isChanged: !resumed.DryRun && resumed.Resumed === true });
+  return respond(exchange, resumed, { isChanged: !resumed.DryRun && resumed.Resumed === true });
 };
 
 export const forkRun: RunHandler = async (exchange, service) => {
@@ -192,14 +198,14 @@ export const forkRun: RunHandler = async (exchange, service) => {
   const made = await fork(service, id, { ...forkOf(body), requestId });
   const { isCreated: isChanged, warnings: Warnings } = made;
   const forked: ForkedOut = { ...(await readRun(service, made.id)), ...(Warnings.length > 0 && { Warnings }) };
-  return answer(exchange, forked, { status: isChanged ? 201 : 200, isChanged });
+  return respond(exchange, forked, { status: isChanged ? 201 : 200, isChanged });
 };
 
 /** This is a route and not a field, because a node of 0.4.0 would ignore the field and start the fork. */
 export const previewForkOfRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const options = { ...forkOf(await bodyOf(exchange, "PreviewForkBody")), requestId };
-  return answer(exchange, await previewFork(service, id, options), { isChanged: false });
+  return respond(exchange, await previewFork(service, id, options), { isChanged: false });
 };
 
 export function changeByFilter(action: Action): RunHandler {
@@ -212,7 +218,7 @@ export function changeByFilter(action: Action): RunHandler {
     const { requestId } = preconditionsOf(exchange.req);
     const selection = selectionOf(body, exchange.api.rules.limits.idBytesMax);
     const page = await changeRuns(service, action, { ...selection, requestId, by: exchange.caller?.name });
-    return answer(exchange, page, { isChanged: !page.DryRun && page.Changed.length > 0 });
+    return respond(exchange, page, { isChanged: !page.DryRun && page.Changed.length > 0 });
   };
 }
 

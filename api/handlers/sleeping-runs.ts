@@ -6,7 +6,7 @@
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import { has } from "../../protocol/frozen/features.js";
 import { isInboxOf, ownerOf, prefixOf, typeOf } from "../../protocol/names.js";
 import { isEnvelope, startSelect, wakeSelect } from "../../runs/format/run.js";
@@ -44,7 +44,7 @@ async function wakeIfMoved(node: Node, id: string, chan: string): Promise<void> 
   if (!wouldMove(Workers, id, undefined)) return;
   const stored = parsed(data);
   // A codec hides the version. Then only the first unread signal wakes the run.
-  const isDue = isProcessData(stored) ? wouldMove(Workers, id, stored.version) : isEnvelope(stored) && unread === 1;
+  const isDue = isRunData(stored) ? wouldMove(Workers, id, stored.version) : isEnvelope(stored) && unread === 1;
   if (!isDue) return;
   const add = [{ id: wakeSelect, choice: "random", cases: [{ op: "default" }] }] as const;
   await node.submit({ kind: "patch", id, digest: "", amend: true, add, ifVersion: state.version });

@@ -2,7 +2,7 @@
  * `/state/{id}`: create, put back, patch, read and delete states.
  */
 import type { PatchCommand, PutCommand } from "../../select/command.js";
-import { isReached, type Acceptance, type AnswerOf, type Until } from "../../select/outcome.js";
+import { isReached, type Acceptance, type ResponseOf, type Until } from "../../select/outcome.js";
 import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
 import { eventInbox, inboxChannel } from "../../protocol/names.js";
@@ -36,7 +36,7 @@ import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wir
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import type { Restore } from "../../select/restore.js";
 import { forWorker } from "../restored.js";
-import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/responses.js";
+import { deliveryChunks, journalChunks, putResponseOut, stateChunks } from "../wire/responses.js";
 
 const untils = [...statuses, "ended", "stopped"] as const;
 
@@ -95,16 +95,17 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Prom
 /** The state, if it was handed out during the wait; otherwise what was stored. */
 function putReply(
   command: PutCommand | PatchCommand,
-  { answer, repeated }: Acceptance<AnswerOf<PutCommand | PatchCommand>>,
+  { answer: response, repeated }: Acceptance<ResponseOf<PutCommand | PatchCommand>>,
   index: number,
   restore: Restore | undefined,
 ): Reply {
-  const put = answer.kind === "put" ? answer : answer.put;
+  const put = response.kind === "put" ? response : response.put;
   const status = put.created && repeated !== true ? 201 : 200;
-  const handOut = answer.kind === "handOuts" ? answer.handOuts[0] : undefined;
-  if (handOut) return chunks(status, handOutChunks(forWorker(handOut, restore)), index, etag(handOut.state.version));
+  const delivery = response.kind === "handOuts" ? response.handOuts[0] : undefined;
+  if (delivery)
+    return chunks(status, deliveryChunks(forWorker(delivery, restore)), index, etag(delivery.state.version));
   const out =
-    command.kind === "put" && command.send ? { ...putAnswerOut(put), Created: put.created } : putAnswerOut(put);
+    command.kind === "put" && command.send ? { ...putResponseOut(put), Created: put.created } : putResponseOut(put);
   return json(status, out, index, etag(put.version));
 }
 

@@ -8,8 +8,8 @@ import { SlctError } from "../../protocol/errors.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import { isSameRun, replacedText, runMark, type StreamOut } from "../../runs/format/streams.js";
-import type { Service } from "../../runs/requests/service.js";
-import { apart, seeRun } from "../../runs/requests/states.js";
+import type { StateApi } from "../../runs/requests/service.js";
+import { apart, loadRun } from "../../runs/requests/states.js";
 import { readPage, type Range } from "../../runs/requests/streams.js";
 import { beginEvents, errorText, wantsEvents, writeEvents } from "../http/event-stream.js";
 import { freshen, idOf, local, signalOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
@@ -45,14 +45,14 @@ interface Page extends Pick<StreamOut, "Run" | "Next" | "Ended"> {
   readonly version: number;
 }
 
-export async function readStream(exchange: Exchange, service: Service): Promise<Reply | undefined> {
+export async function readStream(exchange: Exchange, service: StateApi): Promise<Reply | undefined> {
   const { api, params } = exchange;
   const reader = { exchange, id: idOf(exchange), name: params["name"] ?? "", signal: signalOf(exchange) };
   const { hasSeenEnd, ...position } = positionOf(exchange);
   const waitMs = waitMsOf(exchange);
   await freshen(exchange);
   await api.memory.shared(api.node, ["is run", reader.id], () =>
-    apart(service, async (own) => void (await seeRun(own, reader.id, { consistency: "stale" }))),
+    apart(service, async (own) => void (await loadRun(own, reader.id, { consistency: "stale" }))),
   );
   if (!wantsEvents(exchange)) {
     const { body } = await awaitPage(reader, position, waitMs);

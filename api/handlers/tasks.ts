@@ -2,10 +2,10 @@
  * The routes of docs/api/activities.md: a worker polls a queue, and reports on each task. runs/requests/tasks.ts does the work.
  */
 import { splitId } from "../../protocol/frozen/names.js";
-import { isProcessName } from "../../protocol/names.js";
+import { isWorkflowName } from "../../protocol/names.js";
 import { SlctError } from "../../protocol/errors.js";
 import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/requests/tasks.js";
-import type { Service } from "../../runs/requests/service.js";
+import type { StateApi } from "../../runs/requests/service.js";
 import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { lockOf } from "../wire/commands.js";
 import { errorOf } from "../wire/errors.js";
@@ -18,7 +18,7 @@ import type { RunHandler } from "./runs.js";
 export const pollQueue: RunHandler = async (exchange, service) => {
   const { api, params, query, req, res } = exchange;
   const queue = params["queue"] ?? "";
-  if (!isProcessName(splitId(queue).id))
+  if (!isWorkflowName(splitId(queue).id))
     throw new SlctError("bad_id", "The name of a queue has letters, digits, dots, dashes and underscores.");
   const serves = servesOf(query);
   const limits = { waitMs: waitMsOf(exchange), max: wholeOf(query, "max", ranges.max), leaseMs: msOf(query, "lease") };
@@ -64,7 +64,7 @@ export const releaseTask: RunHandler = async (exchange, service) => {
   return end(exchange, service, Lock, { kind: "release", hasBegun: Begun ?? false });
 };
 
-async function end(exchange: Exchange, service: Service, lock: string | null | undefined, how: End): Promise<Reply> {
+async function end(exchange: Exchange, service: StateApi, lock: string | null | undefined, how: End): Promise<Reply> {
   return json(
     200,
     await endAttempt(service, idOf(exchange), lockIn(exchange, lock), how),

@@ -188,7 +188,7 @@ function pathOf(target = ""): string {
 
 // --------------------------------------------------------------------------------------------------------- errors
 
-interface ErrorAnswer {
+interface ErrorResponse {
   readonly req: IncomingMessage;
   readonly res: ServerResponse;
   readonly error: unknown;
@@ -205,8 +205,8 @@ const refusedUnread: ReadonlySet<number> = new Set([413, 415, 503]);
  * Writes the problem document. A client that is still sending its body may go on for a moment, so that it reads the
  * answer.
  */
-export function sendError(answer: ErrorAnswer): void {
-  const { req, res, error, node, lingerMs = defaultHttpOptions.lingerMs } = answer;
+export function sendError(response: ErrorResponse): void {
+  const { req, res, error, node, lingerMs = defaultHttpOptions.lingerMs } = response;
   if (res.destroyed) return;
   const problem = toProblem(error, req.url?.split("?", 1)[0]);
   const body = problemBody(error, problem);
@@ -219,7 +219,7 @@ export function sendError(answer: ErrorAnswer): void {
     ...standingHeaders(node),
     ...(problem.status === 503 && { "Retry-After": String(retryAfterSeconds) }),
     ...(error instanceof HttpRefusal && error.headers),
-    ...((answer.close === true || sending) && { Connection: "close" }),
+    ...((response.close === true || sending) && { Connection: "close" }),
   });
   if (!sending) return void res.end(body);
   // Closing a connection with unread bytes resets it, and the client would not see the answer.
@@ -240,10 +240,10 @@ export function sendError(answer: ErrorAnswer): void {
 function onClientError(error: Error & { code?: string }, socket: Socket, node: Standing | undefined): void {
   // `_httpMessage` is the response in progress, if any. Node's default handler checks it for the same reason.
   const { _httpMessage: underWay } = socket as Socket & { _httpMessage?: ServerResponse | null };
-  const answering = underWay != null && (underWay.headersSent || underWay.req.complete);
+  const responding = underWay != null && (underWay.headersSent || underWay.req.complete);
   const { code = "" } = error;
   const isAboutRequest = code === timeoutCode ? socket.bytesRead > 0 : code.startsWith("HPE_");
-  if (!isAboutRequest || !socket.writable || answering) return void socket.destroy();
+  if (!isAboutRequest || !socket.writable || responding) return void socket.destroy();
   refuseSocket(socket, parserRefusals[code] ?? malformed, node);
 }
 

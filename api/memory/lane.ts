@@ -24,9 +24,9 @@ export class Lane {
     if (this.#free > 0) this.#free -= 1;
     else await new Promise<void>((enter) => this.#later.push(enter));
     try {
-      const answer = await read();
-      this.#bytes += answer?.body.length ?? 0;
-      return answer;
+      const response = await read();
+      this.#bytes += response?.body.length ?? 0;
+      return response;
     } finally {
       if (this.#bytes < bytesPerTurn) this.#leave();
       else void this.#leaveLater();

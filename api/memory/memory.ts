@@ -49,8 +49,8 @@ export class Memory {
   shared<T>(node: Node, question: readonly unknown[], read: () => Promise<T>): Promise<T> {
     const reading = this.#reading.get(node) ?? new Map<string, Promise<unknown>>();
     const key = `${node.appliedIndex} ${JSON.stringify(question)}`;
-    const answer = reading.get(key) ?? read().finally(() => reading.delete(key));
-    this.#reading.set(node, reading.set(key, answer));
-    return answer as Promise<T>;
+    const response = reading.get(key) ?? read().finally(() => reading.delete(key));
+    this.#reading.set(node, reading.set(key, response));
+    return response as Promise<T>;
   }
 }

@@ -9,7 +9,7 @@ import { SlctError } from "../../protocol/errors.js";
 /** A request that needs less never waits. So probes, signals and heartbeats of small runs pass a full room. */
 const freeBytesMax = 16 * 1024;
 /** A request keeps a few answers at a time, however many it reads: the run, a page, and what it writes. */
-const keptAnswersMax = 4;
+const keptResponsesMax = 4;
 
 interface Waiter {
   readonly claim: Claim;
@@ -140,7 +140,7 @@ export class Claim {
 
   #bytesWith(more: number): number {
     const { sum, largest } = this.#parsed;
-    return this.#reservedBytes + Math.min(sum + more, keptAnswersMax * Math.max(largest, more));
+    return this.#reservedBytes + Math.min(sum + more, keptResponsesMax * Math.max(largest, more));
   }
 }
 

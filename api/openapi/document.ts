@@ -2,7 +2,7 @@
  * Builds /openapi.json (OpenAPI 3.1) from the schemas of api/schemas/bodies.ts and response-schemas.ts and the table of routes.
  */
 import type { ErrorCode } from "../../protocol/errors.js";
-import { answerSchemas } from "./response-schemas.js";
+import { responseSchemas } from "./response-schemas.js";
 import { examples } from "./examples.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
@@ -61,7 +61,7 @@ export function openapiDocument(): object {
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
-    components: { schemas: { ...bodySchemas, ...answerSchemas }, parameters },
+    components: { schemas: { ...bodySchemas, ...responseSchemas }, parameters },
   };
 }
 
@@ -79,7 +79,7 @@ function operation(method: string, path: string, doc: RouteDoc): object {
       },
     }),
     ...(doc.takesBytes && { requestBody: { required: true, content: content(bytesType, "ValueBytes") } }),
-    responses: { ...answers(doc), ...errorAnswers([...(doc.errors ?? []), ...pathErrors(path), ...everywhere]) },
+    responses: { ...responds(doc), ...errorResponses([...(doc.errors ?? []), ...pathErrors(path), ...everywhere]) },
   };
 }
 
@@ -115,14 +115,14 @@ const restore = {
 };
 const version = { description: 'The version of the state in quotes, such as "12".', schema: { type: "string" } };
 
-function answers(doc: RouteDoc): Record<string, object> {
+function responds(doc: RouteDoc): Record<string, object> {
   const headers = {
     "Slct-Index": freshness,
     "Slct-Cluster-Version": clusterVersion,
     "Slct-Restore": restore,
     ...(doc.tagged && { ETag: version }),
   };
-  const given = Object.entries(doc.answers).map(([status, name]): [string, object] => {
+  const given = Object.entries(doc.responses).map(([status, name]): [string, object] => {
     const names = typeof name === "string" ? [name] : name;
     const contents = names.map((one) => content(mediaTypes[one] ?? "application/json", one));
     return [status, { description: names.join(" or "), headers, content: Object.assign({}, ...contents) as object }];
@@ -136,7 +136,7 @@ function answers(doc: RouteDoc): Record<string, object> {
 }
 
 /** One entry per status, with the codes that share it. */
-function errorAnswers(codes: readonly ErrorCode[]): Record<string, object> {
+function errorResponses(codes: readonly ErrorCode[]): Record<string, object> {
   const byStatus = new Map<number, Set<ErrorCode>>();
   for (const code of codes) {
     const { status } = problems[code];

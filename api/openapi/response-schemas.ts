@@ -3,10 +3,10 @@
  *
  * `REWRITE=1 npx vitest run test/check/response-schemas` writes this file again.
  */
-import type { AnswerName } from "../schemas/contract.js";
+import type { ResponseName } from "../schemas/contract.js";
 import type { Schema } from "../schemas/schema.js";
 
-export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
+export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
   CaseOut: {
     description: "One case of a select. Absolute times replace `After`.",
     type: "object",

@@ -8,7 +8,7 @@ import type { Node } from "../../cluster/node.js";
 import { definitionId, definitionsIn, newestOf, codecRequiredText } from "../../protocol/definitions.js";
 import type { DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import { isHistoryLink } from "../../runs/format/history.js";
 import { namespaceOf, resultChannel, splitId } from "../../protocol/frozen/names.js";
 import { isHidden } from "../../protocol/large-values.js";
@@ -111,7 +111,7 @@ function requiring(definition: DefinitionOut | undefined): DefinitionOut | undef
 }
 
 function runIn(data: unknown): StoredData | undefined {
-  return isProcessData(data) && !("result" in data) ? data : undefined;
+  return isRunData(data) && !("result" in data) ? data : undefined;
 }
 
 /** Undefined if it has nothing of the user. Workers and nodes reject promises too, for example when an object ends. */

@@ -13,7 +13,7 @@ import { parseKey, type Reference } from "../../protocol/large-values.js";
 import { queryText } from "../../protocol/paths.js";
 import type { Holder } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkersOut } from "../../protocol/runs.js";
-import type { Request, Service } from "../../runs/requests/service.js";
+import type { Request, StateApi } from "../../runs/requests/service.js";
 import { lengthOf, type Stream } from "../../runs/requests/streams.js";
 import { checkWithin, visibleTo } from "../access/rights.js";
 import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Reply } from "../exchange.js";
@@ -37,14 +37,14 @@ interface Asker {
 export async function withService<T>(
   whole: Exchange,
   routes: InnerRoutes,
-  handler: (exchange: Exchange, service: Service) => Promise<T>,
+  handler: (exchange: Exchange, service: StateApi) => Promise<T>,
 ): Promise<T> {
   const asker = { whole, routes, isStale: freshnessOf(whole).stale, signal: signalOf(whole) };
   await reachMinIndex(whole);
   return withClaim(asker, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
 }
 
-async function withClaim<T>(asker: Asker, work: (service: Service, claim: Claim) => Promise<T>): Promise<T> {
+async function withClaim<T>(asker: Asker, work: (service: StateApi, claim: Claim) => Promise<T>): Promise<T> {
   const claim = new Claim(asker.whole.api.memory.room);
   try {
     return await work(serviceOf(asker, claim), claim);
@@ -53,10 +53,10 @@ async function withClaim<T>(asker: Asker, work: (service: Service, claim: Claim)
   }
 }
 
-function serviceOf(asker: Asker, claim: Claim): Service {
+function serviceOf(asker: Asker, claim: Claim): StateApi {
   const { whole } = asker;
   return {
-    request: async <T>(request: Request) => JSON.parse((await answerOf(asker, claim, request)).toString()) as T,
+    request: async <T>(request: Request) => JSON.parse((await responseOf(asker, claim, request)).toString()) as T,
     indexes: whole.api.memory.indexes,
     reserve: (id, bytes) => claim.reserve(id, bytes),
     apart: (work) => {
@@ -81,14 +81,14 @@ function serviceOf(asker: Asker, claim: Claim): Service {
 }
 
 /** Waits for the memory to parse it. A read drops its answer for that time, and is made again. */
-async function answerOf(asker: Asker, claim: Claim, request: Request): Promise<Buffer | string> {
+async function responseOf(asker: Asker, claim: Claim, request: Request): Promise<Buffer | string> {
   const isRead = request.method === "GET" && request.path !== "/state/poll";
-  const answer: { body?: Buffer | string } = {};
-  const bytes = await send(asker, request).then(({ body }) => parsedBytesOf((answer.body = body)));
+  const response: { body?: Buffer | string } = {};
+  const bytes = await send(asker, request).then(({ body }) => parsedBytesOf((response.body = body)));
   claim.hasBegun ||= !isRead;
-  if (isRead && !claim.mayParse(bytes)) delete answer.body;
+  if (isRead && !claim.mayParse(bytes)) delete response.body;
   await claim.parse(bytes);
-  return answer.body ?? (await send(asker, { ...request, query: { ...request.query, wait: undefined } })).body;
+  return response.body ?? (await send(asker, { ...request, query: { ...request.query, wait: undefined } })).body;
 }
 
 async function send({ whole, routes, isStale, signal }: Asker, request: Request): Promise<Reply> {

@@ -10,37 +10,37 @@ import type * as values from "../../protocol/large-values.js";
 import type * as runs from "../../protocol/runs.js";
 import type { StreamOut } from "../../runs/format/streams.js";
 
-export type AnswerName = keyof Answers;
+export type ResponseName = keyof Responses;
 
 type State = Omit<answers.StateOut, "Lock" | "LockUntil" | "Attempt">;
 
 /** A state that was handed out, with its lock. */
-export interface HandOut extends answers.LeaseOut, State {
+export interface Delivery extends answers.LeaseOut, State {
   /** The number of this hand-out since the last put-back. */
   readonly Attempt: number;
 }
 
-export interface Answers {
+export interface Responses {
   readonly CaseOut: answers.CaseOut;
   readonly Result: answers.ResultOut;
   readonly SelectOut: answers.SelectOut;
   /** A state, without its lock. */
   readonly State: State;
-  readonly HandOut: HandOut;
-  readonly HandOuts: readonly HandOut[];
+  readonly HandOut: Delivery;
+  readonly HandOuts: readonly Delivery[];
   readonly States: answers.StatesOut;
   readonly JournalOut: answers.JournalOut;
   readonly BufferOut: answers.BufferOut;
   readonly PutAnswer: answers.PutAnswerOut;
   /** With `wait`, the state as by poll if it became pending in that time. */
-  readonly PutOrHandOut: HandOut | answers.PutAnswerOut;
+  readonly PutOrHandOut: Delivery | answers.PutAnswerOut;
   readonly Spawned: answers.SpawnedOut;
   readonly StateAnswer: answers.StateAnswerOut;
   readonly Resumed: answers.ResumedOut;
   readonly StateDeleted: { readonly ID: string; readonly Deleted: boolean };
   readonly Lease: answers.LeaseOut;
   readonly Leases: answers.LeasesOut;
-  readonly LeaseOrHandOut: HandOut | answers.LeaseOut;
+  readonly LeaseOrHandOut: Delivery | answers.LeaseOut;
 
   readonly Channel: answers.ChannelOut;
   readonly Channels: answers.ChannelsOut;

@@ -18,7 +18,7 @@ import { noSession } from "./sessions.js";
 const passedHeader = "slct-passed-by";
 /** After this time without a request, the session has ended anyway. */
 const relayMsMax = 10_000;
-const answerLengthMax = 64 * 1024;
+const responseLengthMax = 64 * 1024;
 /** A member that cannot be reached is logged at most this often. */
 const warningMs = 60_000;
 /** With a timeout, an agent also closes an idle connection before the server does. */
@@ -85,11 +85,11 @@ export class Relay {
       const sent = send(url, { method: "POST", agent, headers, signal: late.signal });
       // The connection can still fail after the response has begun. Reading it throws then.
       sent.on("error", () => undefined).end(body);
-      const [answer] = (await once(sent, "response")) as [IncomingMessage];
+      const [response] = (await once(sent, "response")) as [IncomingMessage];
       let text = "";
-      for await (const piece of answer.setEncoding("utf8"))
-        if ((text += piece as string).length > answerLengthMax) break;
-      return { status: answer.statusCode ?? 0, text };
+      for await (const piece of response.setEncoding("utf8"))
+        if ((text += piece as string).length > responseLengthMax) break;
+      return { status: response.statusCode ?? 0, text };
     } catch (error) {
       if (late.signal.aborted) throw this.#failure(member, "timeout", `no response within ${relayMsMax} ms`, urlHelp);
       const { code = "", message } = error as NodeJS.ErrnoException;

@@ -3,14 +3,14 @@
  * the lock that was sent, except that it keeps the `Callback` if it does not name one.
  */
 import type { Command } from "../../select/command.js";
-import type { HandOut } from "../../select/outcome.js";
+import type { StateDelivery } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
 import { joinChunks } from "./json-writer.js";
 import { defaultLimits } from "../rules.js";
 import type { Rules } from "../rules.js";
 import { readBody } from "./checks.js";
 import { putCommand } from "./commands.js";
-import { handOutChunks } from "./responses.js";
+import { deliveryChunks } from "./responses.js";
 import { fieldsOf } from "./fields.js";
 import { refuse } from "./values.js";
 
@@ -18,8 +18,8 @@ import { refuse } from "./values.js";
 const returnedRules: Rules = { limits: defaultLimits, checkCallback: () => undefined };
 
 /** UTF-8 JSON of a state with its lock, as in the answer of a poll. */
-export function renderHandOut(handOut: HandOut): Buffer {
-  return joinChunks(handOutChunks(handOut));
+export function renderDelivery(delivery: StateDelivery): Buffer {
+  return joinChunks(deliveryChunks(delivery));
 }
 
 /** Members that say what becomes of a state. Others, such as `ID` and `Status`, are also in answers of other kinds. */

@@ -6,8 +6,8 @@
  * other name is ignored and reported, unless the schema allows no others.
  */
 import { bodySchemas, type BodyName } from "../schemas/bodies.js";
-import type { AnswerName } from "../schemas/contract.js";
-import { answerSchemas } from "../openapi/response-schemas.js";
+import type { ResponseName } from "../schemas/contract.js";
+import { responseSchemas } from "../openapi/response-schemas.js";
 import { isUnknown, type Schema } from "../schemas/schema.js";
 import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
@@ -34,7 +34,7 @@ export interface Fields {
 }
 
 /** Answers that clients send back at the place of a body. */
-const echoes: Readonly<Partial<Record<BodyName, readonly AnswerName[]>>> = {
+const echoes: Readonly<Partial<Record<BodyName, readonly ResponseName[]>>> = {
   PutBody: ["HandOut", "PutAnswer"],
   PatchBody: ["HandOut", "PutAnswer"],
   Spawn: ["HandOut", "PutAnswer"],
@@ -108,7 +108,7 @@ function isAboutStates(schema: Schema): boolean {
   return ([PutBody, PatchBody, Spawn, Case, CloseItem] as Schema[]).includes(schema);
 }
 
-function build(schema: Schema, path: string, answerNames: readonly AnswerName[] = []): Fields {
+function build(schema: Schema, path: string, responseNames: readonly ResponseName[] = []): Fields {
   const members = Object.entries(propertiesOf(schema)).map(([name, member]): Field => {
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in member ? "[]" : ""}`;
     const { items } = member as Outline;
@@ -121,13 +121,13 @@ function build(schema: Schema, path: string, answerNames: readonly AnswerName[] 
       inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain"),
     };
   });
-  const answers = answerNames.flatMap((name) => Object.keys(propertiesOf(answerSchemas[name])));
+  const responses = responseNames.flatMap((name) => Object.keys(propertiesOf(responseSchemas[name])));
   const anyCase = new Map(members.map((field) => [field.name.toLowerCase(), field]));
   return {
     path,
     exact: new Map(members.map((field) => [field.name, field])),
     anyCase,
-    answers: new Set(answers.map((name) => name.toLowerCase()).filter((name) => !anyCase.has(name))),
+    answers: new Set(responses.map((name) => name.toLowerCase()).filter((name) => !anyCase.has(name))),
     isStrict: schema["additionalProperties"] === false,
   };
 }
@@ -174,7 +174,7 @@ export function isMeantFor(schema: Schema, value: unknown): boolean {
   const names = Object.keys(value);
   if (names.length === 0) return required === undefined;
   // A condition on any field of a state, such as its `Status`, is meant as a condition too.
-  const known = Object.keys({ ...properties, ...(schema === bodySchemas.If && propertiesOf(answerSchemas.HandOut)) });
+  const known = Object.keys({ ...properties, ...(schema === bodySchemas.If && propertiesOf(responseSchemas.HandOut)) });
   return names.some((name) => nearest(name, known) !== undefined);
 }
 
@@ -200,8 +200,8 @@ export interface Oddity {
  * @throws SlctError `bad_request` for a name that is probably a mistake, and if no name is known
  */
 export function judgeNames({ fields, positions, given, others }: Oddity): string[] {
-  const { path, exact, answers } = fields;
-  const echoed = [...others].map((name) => name.toLowerCase()).filter((name) => answers.has(name));
+  const { path, exact, answers: responses } = fields;
+  const echoed = [...others].map((name) => name.toLowerCase()).filter((name) => responses.has(name));
   const isKnown = Object.keys(given).length > 0 || echoed.some((name) => identities.has(name));
   // Only a whole answer may have `Selects` in a PATCH: otherwise somebody wants to add them.
   const isWhole = isKnown && echoed.includes("status");
@@ -210,7 +210,7 @@ export function judgeNames({ fields, positions, given, others }: Oddity): string
   const meant = meantNames(fields, given);
   const unknown = [...others].filter((name) => {
     const lower = name.toLowerCase();
-    if (answers.has(lower) && (isWhole || !meant.has(lower))) return false;
+    if (responses.has(lower) && (isWhole || !meant.has(lower))) return false;
     const right = meant.get(nearest(name, meant.keys()) ?? "");
     if (right !== undefined) refuse(`${quoted(name)}${where} is not a field. Use ${quoted(right)}.`);
     return true;

@@ -1,14 +1,14 @@
 /**
  * Turns records of the engine into JSON answers. JSON of users is copied as text, never parsed.
  *
- * Only {@link handOutChunks} shows the lock of a state: it is for the holder.
+ * Only {@link deliveryChunks} shows the lock of a state: it is for the holder.
  */
 import { inboxChannel } from "../../protocol/names.js";
 import { caseOps } from "../../runs/format/operation.js";
 import { shownCase } from "../runs/traits.js";
 import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
-import type { HandOut } from "../../select/outcome.js";
-import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
+import type { StateDelivery } from "../../select/outcome.js";
+import type { Case, Chan, PutResponse, Raw, Result, Select, State, Take } from "../../select/types.js";
 import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/responses.js";
 import type { Chunk } from "./json-writer.js";
 import { traitOut } from "../../protocol/limits.js";
@@ -40,7 +40,7 @@ function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
 }
 
 /** A state for its holder: with `Lock`, `LockUntil` and `Attempt`. */
-export function handOutChunks({ state, data }: HandOut): Chunk[] {
+export function deliveryChunks({ state, data }: StateDelivery): Chunk[] {
   const out = stateHead(state, data);
   // The worker of an object adds the reply to the message that it handles.
   if (state.atEnd?.some(({ chan }) => chan === inboxChannel(state.id))) pushEndTraits(out, state);
@@ -188,16 +188,16 @@ function pushResult(out: Chunk[], result: Result, before: string): void {
 
 // ---------------------------------------------------------------------------------------------------- the small ones
 
-export function putAnswerOut(answer: PutAnswer): PutAnswerOut {
-  const { lease, spawned } = answer;
+export function putResponseOut(response: PutResponse): PutAnswerOut {
+  const { lease, spawned } = response;
   return {
-    ID: answer.id,
-    Status: answer.status,
-    Version: answer.version,
-    CreatedAt: answer.createdAtMs,
-    UpdatedAt: answer.updatedAtMs,
-    ...(answer.life !== undefined && { Life: answer.life }),
-    ...(answer.journalLength !== undefined && { JournalLength: answer.journalLength }),
+    ID: response.id,
+    Status: response.status,
+    Version: response.version,
+    CreatedAt: response.createdAtMs,
+    UpdatedAt: response.updatedAtMs,
+    ...(response.life !== undefined && { Life: response.life }),
+    ...(response.journalLength !== undefined && { JournalLength: response.journalLength }),
     ...(lease && { Lock: lease.token, LockUntil: lease.untilMs, Attempt: lease.attempt }),
     ...(spawned && {
       Spawned: spawned.map((one) =>

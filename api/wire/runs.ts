@@ -4,7 +4,7 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
-import type { Completion, Letter } from "../../runs/format/run.js";
+import type { Completion, StoredSignal } from "../../runs/format/run.js";
 import { statusFilters } from "../../protocol/runs.js";
 import { headersLengthMax, headersOf } from "../../runs/format/start.js";
 import { noForce, type Selection } from "../../runs/requests/bulk.js";
@@ -38,7 +38,7 @@ export function startOf(body: BodyOf<"StartBody">): Start {
   };
 }
 
-export function letterOf({ Data, Headers }: Pick<BodyOf<"TellBody">, "Data" | "Headers">): Letter {
+export function storedSignalOf({ Data, Headers }: Pick<BodyOf<"TellBody">, "Data" | "Headers">): StoredSignal {
   const headers = headersOf(textsOf(Headers, "Headers") ?? {});
   if (headers === undefined) throw new SlctError("too_large", `Headers have at most ${headersLengthMax} characters.`);
   return { value: valueOf(Data, "Data") ?? null, raw: "outside", ...headers };
@@ -83,7 +83,10 @@ export function selectionOf(body: SelectionBody, idBytesMax: number): Selection 
     From: pointOf(body.From),
     Now: body.Now,
     DropSignals: body.DropSignals,
-    signal: body.Inbox === undefined ? undefined : { inbox: textOf(body.Inbox, "Inbox") ?? "", letter: letterOf(body) },
+    signal:
+      body.Inbox === undefined
+        ? undefined
+        : { inbox: textOf(body.Inbox, "Inbox") ?? "", storedSignal: storedSignalOf(body) },
   };
 }
 

@@ -9,10 +9,10 @@ import { decode, encode } from "../codec.js";
 import { BackupError, ignoreBackupError } from "./errors.js";
 import type { BackupFolder } from "./folder.js";
 import { claimName } from "./names.js";
-import { isAnswered } from "./presence.js";
+import { hasResponse } from "./presence.js";
 
 /** Where a data directory is. */
-export interface Place {
+export interface ClaimTarget {
   readonly host: string;
   readonly path: string;
   /** A container gets another host name with each start, but its volume keeps this number. */
@@ -21,16 +21,16 @@ export interface Place {
   readonly hasTwinAt: (path: string) => boolean;
 }
 
-type Stored = Omit<Place, "hasTwinAt"> & { readonly url: string };
+type Stored = Omit<ClaimTarget, "hasTwinAt"> & { readonly url: string };
 
 export class Claim {
   readonly #folder: BackupFolder;
   readonly #writer: { readonly node: string; readonly mark: string };
-  readonly #place: Place;
+  readonly #place: ClaimTarget;
   /** The original is not asked twice, because it would lose its backup during its next restart. */
-  #hasAnswered = false;
+  #hasResponded = false;
 
-  constructor(folder: BackupFolder, writer: { readonly node: string; readonly mark: string }, place: Place) {
+  constructor(folder: BackupFolder, writer: { readonly node: string; readonly mark: string }, place: ClaimTarget) {
     this.#folder = folder;
     this.#writer = writer;
     this.#place = place;
@@ -54,8 +54,8 @@ export class Claim {
     const { host, inode, hasTwinAt } = this.#place;
     if (hasTwinAt(last.path)) return true;
     if (last.host === host || last.inode === inode) return false;
-    this.#hasAnswered ||= await isAnswered(this.#folder.mailbox, this.#writer);
-    return this.#hasAnswered;
+    this.#hasResponded ||= await hasResponse(this.#folder.mailbox, this.#writer);
+    return this.#hasResponded;
   }
 
   /** A claim that is damaged, or has a key that was removed, is replaced. */

@@ -32,7 +32,7 @@ const lookMs = 3000;
 const asking = { pauseMs: 500, pausesMax: 14 } as const;
 
 /** It takes seven seconds if nobody answers. @throws StoreError */
-export async function isAnswered({ store, key, signal }: Mailbox, to: Addressee): Promise<boolean> {
+export async function hasResponse({ store, key, signal }: Mailbox, to: Addressee): Promise<boolean> {
   const question = Buffer.from(JSON.stringify({ format, id: randomUUID(), ...to }));
   await store.put(key, question, { signal });
   try {
@@ -70,12 +70,12 @@ export class Presence {
     if (this.#look !== undefined || this.#time.nowMs() < this.#dueMs) return;
     this.#dueMs = this.#time.nowMs() + lookMs;
     // The other users of the store report its failures.
-    this.#look = this.#answer()
+    this.#look = this.#respond()
       .catch(() => undefined)
       .finally(() => (this.#look = undefined));
   }
 
-  async #answer(): Promise<void> {
+  async #respond(): Promise<void> {
     const { store, key, signal } = this.#mailbox;
     const question = await this.#read();
     if (question !== undefined && this.#isForThis(question)) await store.put(key, Buffer.from("{}"), { signal });

@@ -22,7 +22,7 @@ export interface Envelope {
 }
 
 /** An object in a folder. */
-export interface Place {
+export interface SealedPosition {
   readonly name: string;
   /** For messages. */
   readonly url: string;
@@ -52,7 +52,7 @@ export async function seal(
 }
 
 /** Needs no key. @throws DamageError; BackupError for an object of a later release */
-export function envelopeOf(bytes: Buffer, { name, url }: Place): Envelope {
+export function envelopeOf(bytes: Buffer, { name, url }: SealedPosition): Envelope {
   const isLongEnough = bytes.length >= bodyAt + checksumBytes;
   if (!isLongEnough || bytes.readUInt32LE(bytes.length - checksumBytes) !== checksumOf(bytes, name))
     throw new DamageError(`${url} is damaged: its checksum is wrong`);
@@ -63,7 +63,7 @@ export function envelopeOf(bytes: Buffer, { name, url }: Place): Envelope {
 }
 
 /** @throws as {@link envelopeOf}; BackupError when its key is not among `keys` */
-export async function unseal(bytes: Buffer, place: Place, keys: readonly BackupKey[]): Promise<Buffer> {
+export async function unseal(bytes: Buffer, place: SealedPosition, keys: readonly BackupKey[]): Promise<Buffer> {
   const { keyId } = envelopeOf(bytes, place);
   const key = keys.find(({ identity }) => identity === keyId);
   if (keyId !== undefined && key === undefined) {

@@ -6,7 +6,7 @@
  */
 import { Treap } from "../../select/leases/pending.js";
 import type { State, StateId } from "../../select/types.js";
-import { receiverOf, type Place, type Receiver, type Receivers } from "./receivers.js";
+import { receiverOf, type ReceiverSlot, type Receiver, type Receivers } from "./receivers.js";
 
 interface Waiting extends Receiver {
   readonly id: StateId;
@@ -23,7 +23,7 @@ interface Host {
 
 /** States that can be called now. */
 export interface Chosen {
-  readonly places: ReadonlyMap<StateId, Place>;
+  readonly places: ReadonlyMap<StateId, ReceiverSlot>;
   /** Time until the next host or URL may be called again; undefined if none is left alone. */
   readonly nextMs: number | undefined;
 }
@@ -69,7 +69,7 @@ export class Backlog {
 
   /** Takes states for which there is room, and reserves their places. */
   take(receivers: Receivers, nowMs: number, max: number): Chosen {
-    const places = new Map<StateId, Place>();
+    const places = new Map<StateId, ReceiverSlot>();
     let nextMs: number | undefined;
     const isLater = (pauseMs: number) => {
       if (pauseMs > 0) nextMs = Math.min(nextMs ?? Infinity, pauseMs);

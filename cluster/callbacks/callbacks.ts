@@ -9,13 +9,13 @@ import type { Logger } from "pino";
 import { has } from "../../protocol/frozen/features.js";
 import { keys } from "../../select/keys.js";
 import type { Machine } from "../../select/machine.js";
-import type { Applied, Effect, HandOut } from "../../select/outcome.js";
+import type { Applied, Effect, StateDelivery } from "../../select/outcome.js";
 import type { Command } from "../../select/command.js";
 import type { Ref, State } from "../../select/types.js";
 import { versionIn } from "../../select/version.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
-import type { Host } from "../replica-context.js";
+import type { ReplicaContext } from "../replica-context.js";
 import type { Store } from "../storage.js";
 import { Claims } from "./claims.js";
 import { readRestore, type Restore } from "../../select/restore.js";
@@ -24,7 +24,7 @@ import { Reports } from "./reports.js";
 import { CallbackSlots } from "./slots.js";
 
 export interface CallbacksOptions {
-  readonly host: Host & {
+  readonly context: ReplicaContext & {
     readonly machine: Pick<Machine, "callers" | "pendingCallbacks">;
     readonly store: Pick<Store, "get">;
   };
@@ -34,7 +34,7 @@ export interface CallbacksOptions {
   readonly newRef: () => Ref;
   readonly hooks: {
     /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
-    readonly render: (handOut: HandOut, restore: Restore | undefined) => Buffer;
+    readonly render: (delivery: StateDelivery, restore: Restore | undefined) => Buffer;
     /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
     readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
     readonly logger: Pick<Logger, "info" | "warn">;
@@ -50,7 +50,7 @@ interface Entry {
   readonly applied: Applied;
 }
 
-function handOutsOf({ outcome }: Applied): readonly HandOut[] {
+function deliveriesOf({ outcome }: Applied): readonly StateDelivery[] {
   return outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
 }
 
@@ -73,12 +73,12 @@ export class Callbacks {
   #isStopping = false;
 
   constructor(options: CallbacksOptions) {
-    const { host, config, newRef, hooks, ended } = options;
-    const { time, random } = host.environment;
+    const { context, config, newRef, hooks, ended } = options;
+    const { time, random } = context.environment;
     const { callbackLeaseMs: leaseMs } = config.settings;
     const { slots } = config.callback;
-    const submit = (command: Command) => host.submit(command);
-    const take = (handOuts: readonly HandOut[]) => this.#dispatcher.take(handOuts);
+    const submit = (command: Command) => context.submit(command);
+    const take = (deliveries: readonly StateDelivery[]) => this.#dispatcher.take(deliveries);
     const polls = { leaseMs, time, newRef, submit, take };
     this.#options = options;
     this.#slots = new CallbackSlots({ ...polls, slots, for: "callback" });
@@ -88,9 +88,9 @@ export class Callbacks {
       config: config.callback,
       nodeId: config.id,
       random,
-      render: (handOut) => hooks.render(handOut, readRestore(host.store)),
+      render: (delivery) => hooks.render(delivery, readRestore(context.store)),
       parse: hooks.parseReturned,
-      now: () => host.stampMs(),
+      now: () => context.stampMs(),
       propose: submit,
       onFree: (free) => this.#slots.freed(free),
       onRoom: () => this.#pump(),
@@ -104,8 +104,8 @@ export class Callbacks {
       receivers: this.#dispatcher.receivers,
       leaseMs,
       submit,
-      call: (handOut, place) => this.#dispatcher.call(handOut, place),
-      now: () => host.stampMs(),
+      call: (delivery, place) => this.#dispatcher.call(delivery, place),
+      now: () => context.stampMs(),
       time,
     });
   }
@@ -124,16 +124,16 @@ export class Callbacks {
   }
 
   /** @returns false if these states are not for this node */
-  take({ demand, handOuts }: Extract<Effect, { kind: "granted" }>): boolean {
+  take({ demand, handOuts: deliveries }: Extract<Effect, { kind: "granted" }>): boolean {
     const { config, epoch } = this.#options;
     const ref = demand.holders.find((holder) => holder.node === config.id && holder.epoch === epoch);
-    return ref !== undefined && this.#slots.onGranted(demand, ref, handOuts);
+    return ref !== undefined && this.#slots.onGranted(demand, ref, deliveries);
   }
 
   /** An entry was applied. */
   onApplied({ index, origin, command, applied }: Entry): void {
     if (!this.#isRunning) return;
-    const { config, epoch, host } = this.#options;
+    const { config, epoch, context } = this.#options;
     const isOwn = origin.node === config.id && origin.epoch === epoch;
     for (const effect of applied.effects) {
       if (effect.kind !== "state") continue;
@@ -146,9 +146,9 @@ export class Callbacks {
       (this.#chooses ? this.#sign : this.#slots).onForgotten(index);
     if (!this.#chooses) return;
     if (command.kind === "demand" || command.kind === "withdraw" || command.kind === "forget")
-      this.#claims.onCallers(host.machine.callers);
-    if (isOwn && command.kind === "claim") this.#claims.onClaimed(command.ids, handOutsOf(applied));
-    if (isOwn && command.kind === "put" && command.again) this.#claims.onClaimed([command.id], handOutsOf(applied));
+      this.#claims.onCallers(context.machine.callers);
+    if (isOwn && command.kind === "claim") this.#claims.onClaimed(command.ids, deliveriesOf(applied));
+    if (isOwn && command.kind === "put" && command.again) this.#claims.onClaimed([command.id], deliveriesOf(applied));
     this.#pump();
   }
 
@@ -162,7 +162,7 @@ export class Callbacks {
 
   /** Resolves when all calls have ended, after 2 s at the latest. */
   async close(): Promise<void> {
-    await Promise.race([this.#claims.settled(), pause(this.#options.host.environment.time, claimsMs)]);
+    await Promise.race([this.#claims.settled(), pause(this.#options.context.environment.time, claimsMs)]);
     this.#reports.close();
     await this.#dispatcher.close();
   }
@@ -173,7 +173,7 @@ export class Callbacks {
 
   /** The cluster version never falls. */
   #followVersion(): void {
-    const { store, machine } = this.#options.host;
+    const { store, machine } = this.#options.context;
     if (this.#chooses || !has(versionIn(store), "claims")) return;
     this.#chooses = true;
     this.#slots.stop();
@@ -183,7 +183,7 @@ export class Callbacks {
 
   /** States that were pending before this node started. */
   async #load(): Promise<void> {
-    const { machine, store, environment } = this.#options.host;
+    const { machine, store, environment } = this.#options.context;
     const ids = machine.pendingCallbacks;
     for (let at = 0; at < ids.length && !this.#isStopping; at += loadMax) {
       for (const id of ids.slice(at, at + loadMax))

@@ -5,12 +5,12 @@
  * nothing there.
  */
 import type { Command } from "../../select/command.js";
-import type { HandOut } from "../../select/outcome.js";
+import type { StateDelivery } from "../../select/outcome.js";
 import type { State, StateId } from "../../select/types.js";
 import { pause, type Cancel, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 import { Backlog } from "./backlog.js";
-import { receiverOf, type Place, type Receivers } from "./receivers.js";
+import { receiverOf, type ReceiverSlot, type Receivers } from "./receivers.js";
 
 export interface ClaimsOptions {
   readonly self: string;
@@ -18,7 +18,7 @@ export interface ClaimsOptions {
   readonly leaseMs: number;
   readonly submit: (command: Command) => Promise<Committed>;
   /** Makes the call, and ends the use of the place. */
-  readonly call: (handOut: HandOut, place: Place) => void;
+  readonly call: (delivery: StateDelivery, place: ReceiverSlot) => void;
   /** The clock of leases, unix ms. */
   readonly now: () => number;
   readonly time: Time;
@@ -36,7 +36,7 @@ export class Claims {
   readonly #options: ClaimsOptions;
   readonly #backlog: Backlog;
   /** Places of states whose claim is under way. */
-  readonly #claimed = new Map<StateId, Place>();
+  readonly #claimed = new Map<StateId, ReceiverSlot>();
   readonly #underWay = new Set<Promise<unknown>>();
   #isPumping = false;
   #isHolding = false;
@@ -58,14 +58,14 @@ export class Claims {
   }
 
   /** The claim of `ids`, or their put-back, was applied. It may come after this node had given it up. */
-  onClaimed(ids: readonly StateId[], handOuts: readonly HandOut[]): void {
+  onClaimed(ids: readonly StateId[], deliveries: readonly StateDelivery[]): void {
     const { receivers, call, now } = this.#options;
-    const taken = new Map(handOuts.map((handOut) => [handOut.state.id, handOut]));
+    const taken = new Map(deliveries.map((delivery) => [delivery.state.id, delivery]));
     for (const id of ids) {
       const place = this.#claimed.get(id);
       this.#claimed.delete(id);
-      const handOut = taken.get(id);
-      if (handOut !== undefined) call(handOut, place ?? receivers.started(receiverOf(handOut.state)));
+      const delivery = taken.get(id);
+      if (delivery !== undefined) call(delivery, place ?? receivers.started(receiverOf(delivery.state)));
       else {
         if (place !== undefined) receivers.ended(place, "unused", now());
         this.#backlog.restore(id);

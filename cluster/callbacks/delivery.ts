@@ -8,7 +8,7 @@ import { setMaxListeners } from "node:events";
 import { SlctError } from "../../protocol/errors.js";
 import { InvariantError } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
-import type { HandOut, Outcome } from "../../select/outcome.js";
+import type { StateDelivery, Outcome } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
 import type { CallbackConfig } from "../config.js";
 import { failpoint } from "../failpoint.js";
@@ -17,7 +17,7 @@ import { Caller, type CallResult } from "./call.js";
 import { createResolve, type Resolve } from "./dns.js";
 import { sanitise } from "./failure.js";
 import { parseAllow } from "./guard.js";
-import type { Place, PlaceEnd, Receivers } from "./receivers.js";
+import type { ReceiverSlot, SlotEnd, Receivers } from "./receivers.js";
 import { parseSecret, webhookHeaders, webhookId, type WebhookSecret } from "./webhook.js";
 
 /** How a hand-out ended. `lost`: its lease ended first, or the cluster did not take the result. */
@@ -30,7 +30,7 @@ export interface DeliveryOptions {
   /** @throws SlctError `no_leader`, `overloaded`, `timeout` */
   readonly propose: (command: Command) => Promise<Committed>;
   /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
-  readonly render: (handOut: HandOut) => Buffer;
+  readonly render: (delivery: StateDelivery) => Buffer;
   /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
   readonly parse: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** Uniform in [0, 1). */
@@ -47,7 +47,7 @@ export interface DeliveryOptions {
 
 /** A state that was handed out to this node. */
 export interface Job {
-  readonly handOut: HandOut;
+  readonly delivery: StateDelivery;
   readonly id: string;
   readonly lock: string;
   readonly uri: string;
@@ -87,16 +87,16 @@ export class Delivery {
   }
 
   /** Undefined if the lease is over. */
-  jobOf(handOut: HandOut): Job | undefined {
-    const { id, lock, callback } = handOut.state;
+  jobOf(delivery: StateDelivery): Job | undefined {
+    const { id, lock, callback } = delivery.state;
     if (lock !== undefined && callback !== undefined && lock.untilMs > this.#options.now())
-      return { handOut, id, lock: lock.token, uri: callback.uri, leaseEndsMs: lock.untilMs };
+      return { delivery, id, lock: lock.token, uri: callback.uri, leaseEndsMs: lock.untilMs };
     this.#options.onEnd("lost");
     return undefined;
   }
 
   /** Resolves when the result is in the log. The place is free as soon as the call has ended. */
-  call(job: Job, place: Place): Promise<void> {
+  call(job: Job, place: ReceiverSlot): Promise<void> {
     return this.#track(this.#callAndSettle(job, place));
   }
 
@@ -119,7 +119,7 @@ export class Delivery {
     return work.finally(() => this.#running.delete(work));
   }
 
-  async #callAndSettle(job: Job, place: Place): Promise<void> {
+  async #callAndSettle(job: Job, place: ReceiverSlot): Promise<void> {
     const { now, onEnd } = this.#options;
     const result = await this.#send(job);
     this.#receivers.ended(place, this.#endOf(result), now());
@@ -130,12 +130,12 @@ export class Delivery {
     const { render, now, nodeId } = this.#options;
     let body: Buffer;
     try {
-      body = render(job.handOut);
+      body = render(job.delivery);
     } catch (error) {
       if (!(error instanceof SlctError)) throw error;
       return { kind: "failed", error: `not called: ${error.code}: ${error.message}`, unreachable: false };
     }
-    const id = webhookId(job.id, job.handOut.state.version);
+    const id = webhookId(job.id, job.delivery.state.version);
     const signed = webhookHeaders({ id, atMs: now(), body, secrets: this.#secrets });
     const headers = { ...signed, "slct-node": encodeURIComponent(nodeId) };
     failpoint("callbacks.before-call");
@@ -144,7 +144,7 @@ export class Delivery {
     return result;
   }
 
-  #endOf(result: CallResult): PlaceEnd {
+  #endOf(result: CallResult): SlotEnd {
     if (result.kind !== "failed") return "reached";
     if (result.unreachable) return { error: result.error };
     return { pauseMs: Math.min(result.retryAfterMs ?? 0, this.#options.config.backoffMs.max) };
@@ -153,7 +153,7 @@ export class Delivery {
   async #settle(job: Job, result: CallResult): Promise<CallbackEnd> {
     switch (result.kind) {
       case "state":
-        return this.#putBack(job, result.body);
+        return this.#commit(job, result.body);
       case "accepted":
         return "accepted";
       case "gone":
@@ -168,16 +168,16 @@ export class Delivery {
     }
   }
 
-  async #putBack(job: Job, body: Buffer): Promise<CallbackEnd> {
+  async #commit(job: Job, body: Buffer): Promise<CallbackEnd> {
     let command: Command;
     try {
-      command = await this.#options.parse(job.handOut.state, body);
+      command = await this.#options.parse(job.delivery.state, body);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       const why = error instanceof SlctError ? `${error.code}: ${error.message}` : "internal";
       return this.#fail(job, `the returned state is invalid: ${why}`);
     }
-    const { state } = job.handOut;
+    const { state } = job.delivery;
     const again = { leaseMs: state.lock?.leaseMs ?? 0 };
     const repeated = command.kind === "put" && this.#options.reserve?.(state) ? { ...command, again } : undefined;
     const outcome = await this.#propose(job, repeated ?? command);
@@ -204,15 +204,15 @@ export class Delivery {
   }
 
   #delayMs(job: Job, { unreachable, retryAfterMs = 0, isStale }: Extract<CallResult, { kind: "failed" }>): number {
-    if (isStale === true && job.handOut.state.attempt === 1) return 0;
+    if (isStale === true && job.delivery.state.attempt === 1) return 0;
     const backoffMs = this.#backoffMs(job);
     if (unreachable) return Math.min(backoffMs, unreachableMsMax);
     return Math.max(backoffMs, Math.min(retryAfterMs, this.#options.config.backoffMs.max));
   }
 
-  #backoffMs({ handOut }: Job): number {
+  #backoffMs({ delivery }: Job): number {
     const { first, max, factor, jitter } = this.#options.config.backoffMs;
-    const exact = Math.min(max, first * factor ** Math.min(Math.max(0, handOut.state.attempt - 1), 64));
+    const exact = Math.min(max, first * factor ** Math.min(Math.max(0, delivery.state.attempt - 1), 64));
     return Math.round(exact * (1 - jitter + 2 * jitter * this.#options.random()));
   }
 

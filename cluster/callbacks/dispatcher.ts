@@ -4,9 +4,9 @@
  * In cluster version 1 the log hands out any state. Those whose receiver has no room wait in a queue here, or are given
  * back. From version 2 on, claims.ts takes only states that can be called at once.
  */
-import type { HandOut } from "../../select/outcome.js";
+import type { StateDelivery } from "../../select/outcome.js";
 import { Delivery, pause, type DeliveryOptions, type Job } from "./delivery.js";
-import { receiverOf, Receivers, type Place, type Receiver } from "./receivers.js";
+import { receiverOf, Receivers, type ReceiverSlot, type Receiver } from "./receivers.js";
 
 export interface DispatcherOptions extends DeliveryOptions {
   /** These slots are free again. */
@@ -56,8 +56,8 @@ export class Dispatcher {
   }
 
   /** Calls the receiver of a state that this node has claimed. */
-  call(handOut: HandOut, place: Place): void {
-    const job = this.#delivery.jobOf(handOut);
+  call(delivery: StateDelivery, place: ReceiverSlot): void {
+    const job = this.#delivery.jobOf(delivery);
     const isFresh = job !== undefined && !this.#closing && this.#isFresh(job);
     if (!isFresh) this.receivers.ended(place, "unused", this.#options.now());
     if (job === undefined) return;
@@ -66,12 +66,12 @@ export class Dispatcher {
   }
 
   /** Calls the URIs of these states. Gives back those that it cannot call in time. */
-  take(handOuts: readonly HandOut[]): void {
-    this.#held += handOuts.length;
-    for (const handOut of handOuts) {
-      const job = this.#delivery.jobOf(handOut);
+  take(deliveries: readonly StateDelivery[]): void {
+    this.#held += deliveries.length;
+    for (const delivery of deliveries) {
+      const job = this.#delivery.jobOf(delivery);
       if (job === undefined) continue;
-      if (this.#isFresh(job)) this.#place({ ...job, ...receiverOf(handOut.state) });
+      if (this.#isFresh(job)) this.#place({ ...job, ...receiverOf(delivery.state) });
       else this.#giveBack(job, 0);
     }
     this.#release();
@@ -85,9 +85,9 @@ export class Dispatcher {
   }
 
   /** Whether enough of the lease is left for a call. */
-  #isFresh({ leaseEndsMs, handOut }: Job): boolean {
+  #isFresh({ leaseEndsMs, delivery }: Job): boolean {
     const leftMs = leaseEndsMs - this.#options.now();
-    return leftMs >= this.#options.config.timeoutMs || leftMs >= (handOut.state.lock?.leaseMs ?? 0) * freshShare;
+    return leftMs >= this.#options.config.timeoutMs || leftMs >= (delivery.state.lock?.leaseMs ?? 0) * freshShare;
   }
 
   #place(job: Job & Receiver): void {

@@ -39,10 +39,10 @@ export function createResolve(options: ResolveOptions = {}): Resolve {
 
   return async (host) => {
     if (isLocalName(host)) return ["127.0.0.1", "::1"];
-    const answers = await Promise.allSettled([servers.resolve4(host), servers.resolve6(host)]);
-    const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+    const responses = await Promise.allSettled([servers.resolve4(host), servers.resolve6(host)]);
+    const found = responses.flatMap((response) => (response.status === "fulfilled" ? response.value : []));
     if (found.length > 0) return found;
-    const timedOut = answers.find((answer) => answer.status === "rejected" && isTimeout(answer.reason));
+    const timedOut = responses.find((response) => response.status === "rejected" && isTimeout(response.reason));
     if (timedOut?.status === "rejected") throw timedOut.reason;
     return viaSystem(host);
   };

@@ -28,7 +28,7 @@ const texts: Readonly<Record<string, string>> = {
 };
 
 /** The host answered, but the answer cannot be used. */
-const answerTexts: Readonly<Record<string, string>> = {
+const responseTexts: Readonly<Record<string, string>> = {
   EIDLE: "the answer stopped halfway",
   ETOOLARGE: "the answer is too large",
   EENCODING: "the answer is compressed",
@@ -40,8 +40,8 @@ const errorCharsMax = 500;
 export function failureOf(error: unknown): Failure {
   if (error instanceof SlctError) return { text: `${error.code}: ${error.message}`, isOfNetwork: false };
   const code = (error as NodeJS.ErrnoException | null)?.code ?? "";
-  const answered = answerTexts[code];
-  if (answered !== undefined) return { text: answered, isOfNetwork: false };
+  const responded = responseTexts[code];
+  if (responded !== undefined) return { text: responded, isOfNetwork: false };
   if (code.startsWith("HPE_")) return { text: "the answer is not valid HTTP", isOfNetwork: false };
   const known = texts[code];
   if (known !== undefined) return { text: known, isOfNetwork: true };

@@ -38,12 +38,12 @@ export function receiverOf({ callback }: Pick<State, "callback">): Receiver {
 }
 
 /** The place of one call, with the pauses of its host at its start. */
-export interface Place extends Receiver {
+export interface ReceiverSlot extends Receiver {
   readonly pauses: number;
 }
 
 /** `unused`: there was no call. An error: no connection could be made. `pauseMs`: the receiver asked to wait. */
-export type PlaceEnd = "reached" | "unused" | { readonly error: string } | { readonly pauseMs: number };
+export type SlotEnd = "reached" | "unused" | { readonly error: string } | { readonly pauseMs: number };
 
 /** A URL that has asked to wait. After its pause it gets one call at a time, and one more with each answer. */
 interface Busy {
@@ -119,7 +119,7 @@ export class Receivers {
     return (known.urls.get(uri) ?? 0) < Math.min(fairSlots, urlSlots, this.#busy.get(uri)?.slots ?? slots);
   }
 
-  started({ host, uri }: Receiver): Place {
+  started({ host, uri }: Receiver): ReceiverSlot {
     let known = this.#hosts.get(host);
     if (known === undefined) {
       known = { inFlight: 0, urls: new Map(), failures: 0, pauses: 0, blockedUntilMs: 0, error: "" };
@@ -131,7 +131,7 @@ export class Receivers {
     return { host, uri, pauses: known.pauses };
   }
 
-  ended({ host, uri, pauses }: Place, end: PlaceEnd, nowMs: number): void {
+  ended({ host, uri, pauses }: ReceiverSlot, end: SlotEnd, nowMs: number): void {
     const known = this.#hosts.get(host);
     if (known === undefined) return;
     this.#inFlight--;
@@ -143,14 +143,14 @@ export class Receivers {
       if (pauses === known.pauses) this.#failed(host, known, { error: end.error, nowMs });
     } else if (end !== "unused") {
       this.#reached(host, known);
-      this.#answered(uri, end === "reached" ? 0 : end.pauseMs, nowMs);
+      this.#responded(uri, end === "reached" ? 0 : end.pauseMs, nowMs);
     }
     const isIdle = known.inFlight === 0 && known.failures === 0;
     if (isIdle || (known.inFlight === 0 && this.#hosts.size > hostsMax)) this.#hosts.delete(host);
   }
 
   /** @param pauseMs for which the URL must not be called; 0 if it did not ask for a pause */
-  #answered(uri: string, pauseMs: number, nowMs: number): void {
+  #responded(uri: string, pauseMs: number, nowMs: number): void {
     const busy = this.#busy.get(uri);
     if (pauseMs > 0) {
       this.#busy.delete(uri);

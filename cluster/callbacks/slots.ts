@@ -4,7 +4,7 @@
  * It proposes one poll at a time. Slots that become free in the meantime go into the next one.
  */
 import type { Command } from "../../select/command.js";
-import type { HandOut } from "../../select/outcome.js";
+import type { StateDelivery } from "../../select/outcome.js";
 import type { Demand, Ref } from "../../select/types.js";
 import { pause, systemTime, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
@@ -17,7 +17,7 @@ export interface CallbackSlotsOptions {
   readonly newRef: () => Ref;
   readonly submit: (command: Command) => Promise<Committed>;
   /** Makes the calls, and reports free slots to {@link CallbackSlots.freed}. */
-  readonly take: (handOuts: readonly HandOut[]) => void;
+  readonly take: (deliveries: readonly StateDelivery[]) => void;
   readonly time?: Time;
 }
 
@@ -58,12 +58,12 @@ export class CallbackSlots {
   }
 
   /** @returns false if these states do not belong to a poll of this node */
-  onGranted(demand: Demand, ref: Ref, handOuts: readonly HandOut[]): boolean {
+  onGranted(demand: Demand, ref: Ref, deliveries: readonly StateDelivery[]): boolean {
     const poll = this.#polls.get(ref.seq);
     if (poll === undefined || demand.kind !== "callback" || this.#stopped) return false;
-    poll.left -= handOuts.length;
+    poll.left -= deliveries.length;
     if (poll.left === 0) this.#polls.delete(ref.seq);
-    this.#options.take(handOuts);
+    this.#options.take(deliveries);
     return true;
   }
 

@@ -5,12 +5,12 @@ import { isEnded } from "../../select/states/draft.js";
 import type { Steps } from "../../select/txn.js";
 import type { Chan, State } from "../../select/types.js";
 import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
-import { undoingText } from "../../runs/format/owed.js";
+import { compensatingText } from "../../runs/format/owed.js";
 import { gaveUp } from "../../runs/format/pauses.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { gateAt } from "../../runs/views/waiting.js";
 import { waitersOf } from "./channel.js";
-import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
+import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
 import { findingOf, membersMax, problemIn } from "./problems.js";
 import type { Reader } from "./reader.js";
@@ -28,7 +28,7 @@ export function* findInState(reader: Reader, state: State, survey: Survey): Step
   const { id, status, paused } = state;
   const lastError = errorOf(reader, state) ?? paused?.reason;
   // Of a failed compensation, a worker up to 0.3 has left only this text.
-  const mayOwe = status === "failed" && lastError?.includes(undoingText) === true;
+  const mayOwe = status === "failed" && lastError?.includes(compensatingText) === true;
   const problem = paused || mayOwe ? problemIn(reader, state) : undefined;
   const own = problem && findingOf(problem, id);
   if (own) return own;
@@ -43,11 +43,11 @@ export function* findInState(reader: Reader, state: State, survey: Survey): Step
     };
   }
   if (status !== "waiting") return undefined;
-  const circle = circleOf(reader, yield* reachOf(reader, state, false), id);
-  if (circle === undefined) return orphanOf(reader, state, survey);
+  const deadlock = deadlockOf(reader, yield* reachOf(reader, state, false), id);
+  if (deadlock === undefined) return orphanOf(reader, state, survey);
   // The first member reports the circle.
-  if (circle.Members.some((other) => other < id && other.startsWith(survey.prefix))) return undefined;
-  return circle.Until === undefined || survey.nowMs - circle.Since >= survey.olderMs ? circle : undefined;
+  if (deadlock.Members.some((other) => other < id && other.startsWith(survey.prefix))) return undefined;
+  return deadlock.Until === undefined || survey.nowMs - deadlock.Since >= survey.olderMs ? deadlock : undefined;
 }
 
 /** No case of the state has a partner, and a select without a timer waits much longer than similar ones did. */

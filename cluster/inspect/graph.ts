@@ -126,7 +126,7 @@ function linksOf(ID: string, { Op, Limit, Chan = Limit?.ID, Partners }: WaitOut)
 }
 
 /** The shortest circle through the state `id`. */
-export function circleOf(reader: Reader, { states, isOpen, untilMs }: Reach, id: string): FindingOut | undefined {
+export function deadlockOf(reader: Reader, { states, isOpen, untilMs }: Reach, id: string): FindingOut | undefined {
   if (isOpen) return undefined;
   const reachedBy = new Map<string, LinkOut | undefined>([[id, undefined]]);
   for (const from of reachedBy.keys()) {

@@ -3,7 +3,7 @@
  * and the places of the SDK.
  */
 import { cancelSelect, namespaceOf, resultOwner } from "../../protocol/frozen/names.js";
-import { inboxChannel, isAnswerOf, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
+import { inboxChannel, isReplyOf, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { isSchedule } from "../../runs/views/waiting.js";
 import { dataOf } from "../../select/states/data.js";
 import { keys } from "../../select/keys.js";
@@ -68,7 +68,7 @@ function needOf(reader: Reader, holders: Holders, { state, select, at, one }: Pl
     return isInboxOf(owner, chan) ? { runs: [owner], text: "a receive by", isOfAnyBranch: true } : undefined;
   }
   if (resultOwner(chan) === owner) return { runs: [owner], text: "the result of", isOfAnyBranch: false };
-  if (isAnswerOf(owner, chan)) {
+  if (isReplyOf(owner, chan)) {
     const record = reader.chan(chan);
     const askedMs = record && reader.waiter(record, op, keys.waiter(select.seq, at))?.sinceMs;
     return { runs: [owner], text: "the answer of", isOfAnyBranch: true, askedMs };

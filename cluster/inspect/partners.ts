@@ -12,8 +12,8 @@ import type { PartnerOut } from "../../protocol/inspection.js";
 import type { Reader } from "./reader.js";
 import { usersMax } from "./traffic.js";
 
-type Place = Pick<Waiter, "chan" | "side">;
-type Evidence = (reader: Reader, state: State, place: Place) => readonly PartnerOut[];
+type CasePosition = Pick<Waiter, "chan" | "side">;
+type Evidence = (reader: Reader, state: State, place: CasePosition) => readonly PartnerOut[];
 
 /** Separators in the name of a channel at which an ID may begin or end. */
 const cutsMax = 8;
@@ -22,7 +22,7 @@ const entriesMax = 20;
 const opposite = { send: "recv", recv: "send" } as const;
 const decoder = new TextDecoder();
 
-export function partnersOf(reader: Reader, state: State, place: Place): readonly PartnerOut[] {
+export function partnersOf(reader: Reader, state: State, place: CasePosition): readonly PartnerOut[] {
   for (const evidence of [byProcess, byEarlierUse, byHolder, byOwner, byName] satisfies Evidence[]) {
     const partners = evidence(reader, state, place);
     if (partners.length > 0) return partners;
@@ -31,7 +31,7 @@ export function partnersOf(reader: Reader, state: State, place: Place): readonly
 }
 
 /** Whether this is a case that the SDK keeps open without needing a value. */
-export function isRoutine(reader: Reader, { id }: State, { chan, side }: Place): boolean {
+export function isRoutine(reader: Reader, { id }: State, { chan, side }: CasePosition): boolean {
   if (side === "send") return false;
   if (isEndChannel(chan)) return true;
   return chan === cancelChannel(id) || isHeartbeatOf(id, chan) || (chan === inboxChannel(id) && isProcess(reader, id));
@@ -42,13 +42,13 @@ function isProcess(reader: Reader, id: string): boolean {
 }
 
 /** A process closes its result, and receives from its inbox. */
-function byProcess(reader: Reader, _: State, { chan, side }: Place): PartnerOut[] {
+function byProcess(reader: Reader, _: State, { chan, side }: CasePosition): PartnerOut[] {
   const id = ownerOf(chan);
   if (id === undefined || chan !== (side === "recv" ? resultChannel(id) : inboxChannel(id))) return [];
   return isProcess(reader, id) ? existing(reader, [id], "process") : [];
 }
 
-function byEarlierUse(reader: Reader, state: State, { chan, side }: Place): PartnerOut[] {
+function byEarlierUse(reader: Reader, state: State, { chan, side }: CasePosition): PartnerOut[] {
   const kinds = side === "send" ? ["sent"] : ["received", "closed"];
   const met = reader
     .changes(state)
@@ -65,7 +65,7 @@ interface User {
 }
 
 /** The users of this side of the channel, the latest first. */
-export function usersOf(reader: Reader, { chan, side }: Place, more: readonly User[] = []): PartnerOut[] {
+export function usersOf(reader: Reader, { chan, side }: CasePosition, more: readonly User[] = []): PartnerOut[] {
   const last = reader.chan(chan)?.last?.[side];
   const remembered = reader.traffic.chans.get(chan)?.[side].users.toReversed() ?? [];
   const users = new Map<string, User>();
@@ -75,7 +75,7 @@ export function usersOf(reader: Reader, { chan, side }: Place, more: readonly Us
 }
 
 /** States that have served channels with similar names, the most frequent first. */
-export function usualPartners(reader: Reader, { chan, side }: Place): PartnerOut[] {
+export function usualPartners(reader: Reader, { chan, side }: CasePosition): PartnerOut[] {
   const users = reader.similar(chan, opposite[side])?.users.filter(({ count }) => count > 1) ?? [];
   return users.sort((a, b) => b.count - a.count).map((user) => userOut(reader, user, "similar"));
 }
@@ -85,7 +85,7 @@ function userOut(reader: Reader, { state, atMs, count }: User, Because: PartnerO
 }
 
 /** A process passes the name of a promise or of a private channel on: to a child, or in a value that it sends. */
-function byHolder(reader: Reader, state: State, { chan }: Place): PartnerOut[] {
+function byHolder(reader: Reader, state: State, { chan }: CasePosition): PartnerOut[] {
   if (!isPrivateTo(state.id, chan)) return [];
   const told = reader
     .changes(state)
@@ -108,14 +108,14 @@ function mentions(reader: Reader, id: string, chan: string): boolean {
   });
 }
 
-function byOwner(reader: Reader, { id }: State, { chan }: Place): PartnerOut[] {
+function byOwner(reader: Reader, { id }: State, { chan }: CasePosition): PartnerOut[] {
   const owners = reader.chan(chan)?.owners ?? [];
   const ids = owners.flatMap(({ state, untilMs }) => (state !== id && untilMs === undefined ? state : []));
   return existing(reader, [...new Set(ids)].slice(0, usersMax), "owner");
 }
 
 /** `ledger/booked`, `from-ledger` and `ledger-to-audit` name the state `ledger`. The longest ID counts. */
-function byName(reader: Reader, { id }: State, { chan }: Place): PartnerOut[] {
+function byName(reader: Reader, { id }: State, { chan }: CasePosition): PartnerOut[] {
   const space = chan.startsWith(namespaceOf(id)) ? namespaceOf(id) : "";
   const cuts = [...chan.slice(space.length).matchAll(/[/:._> -]/g)]
     .slice(0, cutsMax)

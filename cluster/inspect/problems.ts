@@ -8,7 +8,7 @@ import { splitId } from "../../protocol/frozen/names.js";
 import { owedOf, problemOf } from "../../runs/views/problem.js";
 import { readRetrySelect } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
-import { isEnd, see } from "../../runs/views/summary.js";
+import { isEnd, viewOf } from "../../runs/views/summary.js";
 import { dataOf } from "../../select/states/data.js";
 import { isEnded } from "../../select/states/draft.js";
 import type { Steps } from "../../select/txn.js";
@@ -38,9 +38,9 @@ export function problemIn(reader: Reader, state: State, workers?: readonly Worke
   const data = paused && !problemOf({ state: out, run: undefined }) ? undefined : dataOf(reader, state);
   if (data === undefined) return undefined;
   reader.spend(data.length);
-  const seen = see(out, JSON.parse(decoder.decode(data)));
-  if (seen === undefined) return undefined;
-  return isEnd(seen.status) ? owedOf(out, seen.done) : problemOf({ state: out, run: seen.run, workers });
+  const view = viewOf(out, JSON.parse(decoder.decode(data)));
+  if (view === undefined) return undefined;
+  return isEnd(view.status) ? owedOf(out, view.done) : problemOf({ state: out, run: view.run, workers });
 }
 
 /** Undefined for the problems that count as `failed`. */

@@ -1,7 +1,7 @@
 /** A map whose key is the sender of a pulse, and that also finds all senders with one name of a worker. */
-import { senderOf, type Pulse } from "../../protocol/worker-heartbeat.js";
+import { senderOf, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 
-export class BySender<T extends { readonly pulse: Pulse }> {
+export class BySender<T extends { readonly heartbeat: WorkerHeartbeat }> {
   readonly #byWorker = new Map<string, readonly T[]>();
   #size = 0;
 
@@ -14,20 +14,20 @@ export class BySender<T extends { readonly pulse: Pulse }> {
     return this.#byWorker.get(worker) ?? [];
   }
 
-  get(pulse: Pulse): T | undefined {
-    return this.named(pulse.worker).find((one) => senderOf(one.pulse) === senderOf(pulse));
+  get(workerHeartbeat: WorkerHeartbeat): T | undefined {
+    return this.named(workerHeartbeat.worker).find((one) => senderOf(one.heartbeat) === senderOf(workerHeartbeat));
   }
 
   set(value: T): void {
-    this.delete(this.get(value.pulse));
-    this.#byWorker.set(value.pulse.worker, [...this.named(value.pulse.worker), value]);
+    this.delete(this.get(value.heartbeat));
+    this.#byWorker.set(value.heartbeat.worker, [...this.named(value.heartbeat.worker), value]);
     this.#size += 1;
   }
 
   /** Does nothing if the value has been replaced. */
   delete(value: T | undefined): void {
     if (value === undefined) return;
-    const { worker } = value.pulse;
+    const { worker } = value.heartbeat;
     const others = this.named(worker).filter((one) => one !== value);
     this.#size -= this.named(worker).length - others.length;
     if (others.length > 0) this.#byWorker.set(worker, others);

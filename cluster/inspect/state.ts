@@ -9,7 +9,7 @@ import type { State, Waiter } from "../../select/types.js";
 import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { errorMessageOf } from "../../runs/format/run.js";
 import { gateAt, placesMax } from "../../runs/views/waiting.js";
-import { circleOf, reachOf, waitsOf } from "./graph.js";
+import { deadlockOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 
 export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
@@ -21,10 +21,10 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   const placed: WaitOut[] = [];
   for (const wait of waits) placed.push(gateAt(wait.Chan) ? yield* withPlace(reader, state, wait, placesMax) : wait);
   const reach = yield* reachOf(reader, state, true);
-  let circle: FindingOut | undefined;
+  let deadlock: FindingOut | undefined;
   for (const member of reach.states.keys()) {
-    circle = circleOf(reader, reach, member);
-    if (circle || reader.givesUp()) break;
+    deadlock = deadlockOf(reader, reach, member);
+    if (deadlock || reader.givesUp()) break;
     if (reader.endsStep()) yield;
   }
   const Waits: WaitOut[] = [];
@@ -39,7 +39,7 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
     ...(lastError !== undefined && { LastError: lastError }),
     Waits,
     Links: [...reach.states.values()].flatMap(({ links }) => links),
-    ...(circle && { Circle: circle }),
+    ...(deadlock && { Circle: deadlock }),
     KnownSince: Math.floor(reader.traffic.chans.sinceMs),
     Complete: reader.isComplete,
   };

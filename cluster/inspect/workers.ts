@@ -3,7 +3,7 @@
  *
  * It is in memory and bounded, like the traffic of channels. The engine never reads it.
  */
-import { covers, type Pulse } from "../../protocol/worker-heartbeat.js";
+import { covers, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import type { Command, CommandOf } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
@@ -40,7 +40,7 @@ interface Parked {
 }
 
 interface Heard {
-  readonly pulse: Pulse;
+  readonly heartbeat: WorkerHeartbeat;
   readonly atMs: number;
 }
 
@@ -102,8 +102,9 @@ export class Workers {
     this.#sweep(nowMs);
   }
 
-  onPulse(pulse: Pulse, nowMs: number): void {
-    if (this.#heard.size < followedMax || this.#heard.get(pulse)) this.#heard.set({ pulse, atMs: nowMs });
+  onWorkerHeartbeat(workerHeartbeat: WorkerHeartbeat, nowMs: number): void {
+    if (this.#heard.size < followedMax || this.#heard.get(workerHeartbeat))
+      this.#heard.set({ heartbeat: workerHeartbeat, atMs: nowMs });
     else this.#cutMs = nowMs;
     this.#sweep(nowMs);
   }
@@ -159,7 +160,7 @@ export class Workers {
   }
 
   #heardFor(worker: string, name: string): Heard[] {
-    return this.#heard.named(worker).filter(({ pulse }) => covers(pulse, name));
+    return this.#heard.named(worker).filter(({ heartbeat: workerHeartbeat }) => covers(workerHeartbeat, name));
   }
 
   /** The workers without pulses that hold a lease, or have just held one. */

@@ -10,7 +10,7 @@ import type { Raft } from "../../raft/raft.js";
 import type { Index, MemberChange, MemberChanged, NodeId, Term } from "../../raft/types.js";
 import { pause, type Time } from "../environment.js";
 import { quorumSize } from "../../raft/quorum.js";
-import type { Frame, RefusalCode, MembershipRequest, MembershipAnswer } from "../links.js";
+import type { Frame, RefusalCode, MembershipRequest, MembershipResponse } from "../links.js";
 
 export interface MembershipOptions {
   readonly self: NodeId;
@@ -33,26 +33,26 @@ const askMs = 1000;
 /** How long a shutdown tries to hand over the leadership. */
 const handOverMs = 1000;
 
-const again: MembershipAnswer = { ok: false, code: "again", message: "the outcome is not known" };
+const again: MembershipResponse = { ok: false, code: "again", message: "the outcome is not known" };
 
 interface Change {
   readonly index: Index;
   readonly term: Term;
-  readonly end: (answer: MembershipAnswer) => void;
+  readonly end: (response: MembershipResponse) => void;
 }
 
 interface Transfer {
   readonly to: NodeId;
-  readonly end: (answer: MembershipAnswer) => void;
+  readonly end: (response: MembershipResponse) => void;
 }
 
 export class MemberChanges {
   readonly #options: MembershipOptions;
   /** Requests sent to the leader, by number. */
-  readonly #asked = new Map<number, { readonly of: NodeId; readonly end: (answer: MembershipAnswer) => void }>();
+  readonly #asked = new Map<number, { readonly of: NodeId; readonly end: (response: MembershipResponse) => void }>();
   #number = 0;
   /** On the leader: changes under way, by request. */
-  readonly #underWay = new Map<string, Promise<MembershipAnswer>>();
+  readonly #underWay = new Map<string, Promise<MembershipResponse>>();
   #changes: Change[] = [];
   #transfer: Transfer | undefined;
   #requests = 0;
@@ -73,7 +73,7 @@ export class MemberChanges {
     }
   }
 
-  async #request(request: MembershipRequest): Promise<Extract<MembershipAnswer, { ok: true }>> {
+  async #request(request: MembershipRequest): Promise<Extract<MembershipResponse, { ok: true }>> {
     const { raft, self, time, timeoutMs } = this.#options;
     const endMs = time.nowMs() + timeoutMs;
     let asked = false;
@@ -81,14 +81,14 @@ export class MemberChanges {
       const { leader } = raft;
       asked ||= leader !== null;
       const waitMs = Math.min(askMs, endMs - time.nowMs());
-      const answer =
+      const response =
         leader === null
           ? again
           : leader === self
             ? await this.#within(this.#lead(request), waitMs)
             : await this.#ask(leader, request, waitMs);
-      if (answer.ok) return answer;
-      if (answer.code !== "again") throw new SlctError(answer.code, answer.message);
+      if (response.ok) return response;
+      if (response.code !== "again") throw new SlctError(response.code, response.message);
       await pause(time, retryMs);
     }
     if (asked) throw new SlctError("timeout", "not answered in time; it may still be carried out");
@@ -105,22 +105,22 @@ export class MemberChanges {
       .sort((a, b) => (progress[b.id]?.matchIndex ?? 0) - (progress[a.id]?.matchIndex ?? 0));
     for (const { id } of able) {
       if (raft.role !== "leader" || time.nowMs() >= endMs) return;
-      const answer = await this.#within(this.#lead({ kind: "transfer", id }), endMs - time.nowMs());
-      if (answer.ok) return;
+      const response = await this.#within(this.#lead({ kind: "transfer", id }), endMs - time.nowMs());
+      if (response.ok) return;
     }
   }
 
   // -------------------------------------------------------------------------------------------------- what comes in
 
   onAsk(from: NodeId, number: number, request: MembershipRequest): void {
-    const answered = this.#options.raft.role === "leader" ? this.#lead(request) : Promise.resolve(again);
-    void answered.then((answer) => this.#options.send(from, { kind: "told", number, answer }));
+    const responded = this.#options.raft.role === "leader" ? this.#lead(request) : Promise.resolve(again);
+    void responded.then((response) => this.#options.send(from, { kind: "told", number, answer: response }));
   }
 
   /** The node that answers may no longer be a member. */
-  onTold(from: NodeId, number: number, answer: MembershipAnswer): void {
+  onTold(from: NodeId, number: number, response: MembershipResponse): void {
     const asked = this.#asked.get(number);
-    if (asked?.of === from) asked.end(answer);
+    if (asked?.of === from) asked.end(response);
   }
 
   /** A configuration was applied here. */
@@ -148,18 +148,18 @@ export class MemberChanges {
 
   // --------------------------------------------------------------------------------------------------- at the leader
 
-  #lead(request: MembershipRequest): Promise<MembershipAnswer> {
+  #lead(request: MembershipRequest): Promise<MembershipResponse> {
     const key = JSON.stringify(request);
     const begun = this.#underWay.get(key);
     if (begun !== undefined) return begun;
-    const answer = (request.kind === "transfer" ? this.#beginTransfer(request.id) : this.#beginChange(request)).finally(
-      () => this.#underWay.delete(key),
-    );
-    this.#underWay.set(key, answer);
-    return answer;
+    const response = (
+      request.kind === "transfer" ? this.#beginTransfer(request.id) : this.#beginChange(request)
+    ).finally(() => this.#underWay.delete(key));
+    this.#underWay.set(key, response);
+    return response;
   }
 
-  #beginChange(request: Exclude<MembershipRequest, { kind: "transfer" }>): Promise<MembershipAnswer> {
+  #beginChange(request: Exclude<MembershipRequest, { kind: "transfer" }>): Promise<MembershipResponse> {
     const { raft, applied, wake } = this.#options;
     if (isDone(raft, request))
       return Promise.resolve(raft.status().changing ? again : { ok: true, index: applied(), changed: false });
@@ -175,7 +175,7 @@ export class MemberChanges {
     return new Promise((end) => this.#changes.push({ index: begun.index, term: begun.term, end }));
   }
 
-  #beginTransfer(to: NodeId): Promise<MembershipAnswer> {
+  #beginTransfer(to: NodeId): Promise<MembershipResponse> {
     const { raft, self, applied, wake } = this.#options;
     if (to === self) return Promise.resolve({ ok: true, index: applied(), changed: false });
     const begun = raft.transferTo(to);
@@ -197,7 +197,7 @@ export class MemberChanges {
 
   // ------------------------------------------------------------------------------------------------------- asking it
 
-  async #ask(leader: NodeId, request: MembershipRequest, waitMs: number): Promise<MembershipAnswer> {
+  async #ask(leader: NodeId, request: MembershipRequest, waitMs: number): Promise<MembershipResponse> {
     // It is 0 while the leader is not connected.
     const version = this.#options.versionOf(leader);
     if (request.kind === "move" && version > 0 && !has(version, "moveMember")) {
@@ -205,7 +205,7 @@ export class MemberChanges {
       return { ok: false, code: "not_ready", message };
     }
     const number = ++this.#number;
-    const told = new Promise<MembershipAnswer>((end) => this.#asked.set(number, { of: leader, end }));
+    const told = new Promise<MembershipResponse>((end) => this.#asked.set(number, { of: leader, end }));
     this.#options.send(leader, { kind: "ask", number, request });
     try {
       return await this.#within(told, waitMs);
@@ -214,10 +214,10 @@ export class MemberChanges {
     }
   }
 
-  #within(answer: Promise<MembershipAnswer>, ms: number): Promise<MembershipAnswer> {
+  #within(response: Promise<MembershipResponse>, ms: number): Promise<MembershipResponse> {
     return new Promise((resolve) => {
       const cancel = this.#options.time.after(ms, () => resolve(again));
-      void answer.then((one) => {
+      void response.then((one) => {
         cancel();
         resolve(one);
       });
@@ -254,7 +254,7 @@ function majorityWithout(raft: Raft, id: NodeId): "yes" | "no" | "not_yet" {
 function refusalOf(
   reason: Extract<MemberChanged, { ok: false }>["reason"] | "learner" | "self",
   id: NodeId,
-): MembershipAnswer {
+): MembershipResponse {
   const refuse = (code: RefusalCode, message: string) => ({ ok: false, code, message }) as const;
   switch (reason) {
     case "exists":

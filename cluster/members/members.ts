@@ -15,7 +15,7 @@ import type { Identity } from "../disk/identity.js";
 import { setBackText, strangerText, type Instances } from "../disk/instances.js";
 import type { Refusals } from "../disk/refusals.js";
 import type { Health } from "../health/health.js";
-import type { Host } from "../replica-context.js";
+import type { ReplicaContext } from "../replica-context.js";
 import type { BackupStatus, Ban, ClusterMark, Frame, NodeStatus, Peers, Versions } from "../links.js";
 import type { ClusterStatus } from "../node.js";
 import type { Timers } from "../requests/timers.js";
@@ -32,7 +32,7 @@ import { hasAddress } from "./start-check.js";
 import { StatusBoard, type OwnStatus } from "./status-board.js";
 
 export interface MembersOptions {
-  readonly host: Host;
+  readonly context: ReplicaContext;
   readonly config: NodeConfig;
   readonly version: string;
   readonly identity: Identity;
@@ -75,15 +75,15 @@ export class Members {
   #isSeedKept = false;
 
   constructor(options: MembersOptions) {
-    const { host, config, identity, instances, raft, store, health, timers, logger, metrics } = options;
-    const { environment } = host;
+    const { context, config, identity, instances, raft, store, health, timers, logger, metrics } = options;
+    const { environment } = context;
     const { time } = environment;
     const electionMs = config.electionTicks * config.tickMs;
-    const send: Peers["send"] = (to, frame) => host.links.send(to, frame);
+    const send: Peers["send"] = (to, frame) => context.links.send(to, frame);
     this.#options = options;
     this.#applied = readConfiguration(store) ?? firstConfiguration(identity.members);
     this.self = addressOf(config, this.#applied);
-    const isUp = (id: NodeId) => host.links.isUp(id);
+    const isUp = (id: NodeId) => context.links.isUp(id);
     const otherData = new OtherData({ ...options, members: () => this.all, isUp, time });
     const hasConflict = () => otherData.conflicts.length > 0;
     this.#otherData = otherData;
@@ -95,8 +95,8 @@ export class Members {
       timeoutMs: config.requestTimeoutMs,
       applied: () => store.appliedIndex,
       send,
-      versionOf: (id) => host.links.versionOf(id),
-      wake: () => host.wake(),
+      versionOf: (id) => context.links.versionOf(id),
+      wake: () => context.wake(),
     });
     this.leadership = new LeadershipWatch({
       self: config.id,
@@ -119,7 +119,7 @@ export class Members {
       ...{ instances, otherData, send, isUp },
       clock: () => time.wallMs(),
       time,
-      onError: (error) => host.onFatal(error),
+      onError: (error) => context.onFatal(error),
     });
     this.duties = new LeaderDuties({
       raft,
@@ -128,15 +128,15 @@ export class Members {
       settings: config.settings,
       protection: config.protection,
       newestVersion: config.clusterVersionMax,
-      versionOf: (id) => host.links.versionOf(id),
+      versionOf: (id) => context.links.versionOf(id),
       forgetAfterMs: forgetAfterTimeouts * electionMs,
       promoteAfterMs: electionMs,
       isPrepared: (id) => this.board.knowsInstances(id, instances.entries()),
       hasRoom: (id) => health.hasRoom(id),
       environment,
       logger,
-      submit: (command) => host.submit(command),
-      onError: (message, error) => host.onError(message, error),
+      submit: (command) => context.submit(command),
+      onError: (message, error) => context.onError(message, error),
     });
     this.catchUp = new CatchUp({ self: config.id, raft, store, board: this.board, snapshots: options.snapshots, time });
   }
@@ -185,12 +185,12 @@ export class Members {
 
   /** Called in every turn: links follow the members. */
   follow(): void {
-    const { host, raft } = this.#options;
+    const { context, raft } = this.#options;
     const [inForce, applied, version] = this.#followed ?? [];
     const now = this.versions.inForce;
     if (inForce === raft.configuration && applied === this.#applied && version === now) return;
     this.#followed = [raft.configuration, this.#applied, now];
-    host.links.setMembers(this.all, this.removed);
+    context.links.setMembers(this.all, this.removed);
   }
 
   /** Called in every turn and with every tick. */
@@ -225,8 +225,8 @@ export class Members {
 
   /** A member tells how it is, and which instances it has met: so a node that joins learns them from those who let it in. */
   onStatus(from: NodeId, status: NodeStatus): void {
-    const { host, identity, instances } = this.#options;
-    if (!instances.follow(from, status, host.environment.time.nowMs())) return this.#refuse(from);
+    const { context, identity, instances } = this.#options;
+    if (!instances.follow(from, status, context.environment.time.nowMs())) return this.#refuse(from);
     this.board.onStatus(from, status);
     for (const [id, instance] of status.instances) {
       if (id === this.self.id && instance !== identity.instance) this.onBanned(from, "instance");
@@ -243,10 +243,10 @@ export class Members {
 
   /** `by` will never listen to this node. Unless they belong to two clusters, the node ends, and says what to do. */
   onBanned(by: NodeId, ban: Ban): void {
-    if (ban === "other data") return this.#otherData.onAnswer(by);
+    if (ban === "other data") return this.#otherData.onResponse(by);
     this.#options.refusals.note(by, ban);
     if (ban === "removed") this.leave();
-    else this.#options.host.onFatal(new Error(strangerText(this.self.id, by)));
+    else this.#options.context.onFatal(new Error(strangerText(this.self.id, by)));
   }
 
   async close(): Promise<void> {

@@ -22,43 +22,43 @@ export interface OtherDataOptions {
 }
 
 /** An answer counts for this long: more than the time between two attempts to open a link. */
-export const answerMsMax = 4000;
+export const responseMsMax = 4000;
 
 export class OtherData {
   readonly #options: OtherDataOptions;
   /** The first answer on the wall clock, the last one on the monotonic clock. */
-  readonly #answers = new Map<NodeId, { readonly sinceMs: number; readonly lastMs: number }>();
+  readonly #responses = new Map<NodeId, { readonly sinceMs: number; readonly lastMs: number }>();
 
   constructor(options: OtherDataOptions) {
     this.#options = options;
     const remembered = { sinceMs: options.time.wallMs(), lastMs: -Infinity };
-    for (const id of options.refusals.by("other data")) this.#answers.set(id, remembered);
+    for (const id of options.refusals.by("other data")) this.#responses.set(id, remembered);
   }
 
-  onAnswer(id: NodeId): void {
+  onResponse(id: NodeId): void {
     const { members, refusals, time } = this.#options;
     const member = members().find((one) => one.id === id);
     if (member === undefined) return;
     if (this.#wasNeverMet(member)) refusals.note(id, "other data");
-    this.#answers.set(id, { sinceMs: this.alarmOf(member)?.sinceMs ?? time.wallMs(), lastMs: time.nowMs() });
+    this.#responses.set(id, { sinceMs: this.alarmOf(member)?.sinceMs ?? time.wallMs(), lastMs: time.nowMs() });
   }
 
   /** Whether it runs, and still has other data. */
   answers(id: NodeId): boolean {
     const { isUp, time } = this.#options;
-    return time.nowMs() - (this.#answers.get(id)?.lastMs ?? -Infinity) < answerMsMax && !isUp(id);
+    return time.nowMs() - (this.#responses.get(id)?.lastMs ?? -Infinity) < responseMsMax && !isUp(id);
   }
 
   /** What `GET /cluster` shows for the member; undefined: it is not known to have other data. */
   alarmOf(member: Member): Alarm | undefined {
-    const sinceMs = this.#answers.get(member.id)?.sinceMs;
+    const sinceMs = this.#responses.get(member.id)?.sinceMs;
     if (sinceMs === undefined || !(this.answers(member.id) || this.#wasNeverMet(member))) return undefined;
     return { kind: "state_mismatch", sinceMs, about: `${member.id} ${this.#causeOf(member)}` };
   }
 
   /** Why no write may be taken: one text for each voter with other data. */
   get conflicts(): readonly string[] {
-    if (this.#answers.size === 0) return [];
+    if (this.#responses.size === 0) return [];
     return this.#options.members().flatMap((member) => (member.voter && this.alarmOf(member)?.about) || []);
   }
 

@@ -18,7 +18,7 @@ import {
   refusalHeaders,
   welcome,
   type Admission,
-  type Answer,
+  type HandshakeResponse,
   type Hello,
   type Host,
   type Lane,
@@ -154,9 +154,9 @@ export class Acceptor {
     this.#refuse(response, admission.ok ? noStream : admission);
   }
 
-  #refuse(response: ServerResponse, answer: Answer): void {
-    const { status, reason } = answer;
-    response.writeHead(status, { connection: "close", "content-length": 0, ...refusalHeaders(answer) }).end();
+  #refuse(response: ServerResponse, received: HandshakeResponse): void {
+    const { status, reason } = received;
+    response.writeHead(status, { connection: "close", "content-length": 0, ...refusalHeaders(received) }).end();
     this.#options.onRejected(status, reason);
   }
 

@@ -7,9 +7,9 @@
 import { unreachable } from "../../protocol/frozen/invariant.js";
 import type { ConflictHint, Entry, Message } from "../../raft/types.js";
 import { membersMax } from "../../raft/configuration.js";
-import type { Pulse } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import {
-  answerCodes,
+  responseCodes,
   frameBytesMax,
   frameItemsMax,
   kinds,
@@ -21,7 +21,7 @@ import {
 } from "./frame-encoder.js";
 import { instancePattern } from "../disk/instances.js";
 import { FrameError, MsgpackReader } from "./msgpack-reader.js";
-import type { BackupStatus, Forward, Frame, NodeStatus, MembershipAnswer, MembershipRequest } from "../links.js";
+import type { BackupStatus, Forward, Frame, NodeStatus, MembershipResponse, MembershipRequest } from "../links.js";
 import { snapshotSteps, alarmKinds, type Alarm } from "../links.js";
 
 /** Elections raise the term by one, so they never get this far. A later term would leave no room for elections. */
@@ -110,11 +110,11 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
     case "status":
       return { kind, status: decodeStatus(reader, fields) };
     case "pulses":
-      return { kind, pulses: decodePulses(reader, fields > fieldCounts.pulses) };
+      return { kind, pulses: decodeWorkerHeartbeats(reader, fields > fieldCounts.pulses) };
     case "ask":
       return { kind, number: reader.uint(), request: decodeRequest(reader) };
     case "told":
-      return { kind, number: reader.uint(), answer: decodeAnswer(reader) };
+      return { kind, number: reader.uint(), answer: decodeResponse(reader) };
     case "snapshot": {
       const which = { step: oneOf(snapshotSteps, reader), id: reader.string(idBytesMax) };
       return { kind, ...which, term: reader.uint(termMax), index: reader.uint(), lastTerm: reader.uint(termMax) };
@@ -125,18 +125,18 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
 }
 
 /** The second list has, for each worker, the number of its prefixes and then these. */
-function decodePulses(reader: MsgpackReader, hasPrefixes: boolean): Pulse[] {
+function decodeWorkerHeartbeats(reader: MsgpackReader, hasPrefixes: boolean): WorkerHeartbeat[] {
   const workers = Array.from({ length: reader.array(frameItemsMax) }, () => reader.string(idBytesMax));
   if (!hasPrefixes) return workers.map((worker) => ({ worker, prefixes: [""] }));
   let left = reader.array(frameBytesMax);
-  const pulses = workers.map((worker) => {
+  const workerHeartbeats = workers.map((worker) => {
     if (left === 0) throw new FrameError("a pulse without prefixes");
     const length = reader.uint(left - 1);
     left -= 1 + length;
     return { worker, prefixes: Array.from({ length }, () => reader.string(prefixBytesMax)) };
   });
   if (left > 0) throw new FrameError("prefixes without a pulse");
-  return pulses;
+  return workerHeartbeats;
 }
 
 function pairs(reader: MsgpackReader): number {
@@ -286,7 +286,7 @@ function decodeRequest(reader: MsgpackReader): MembershipRequest {
   return kind === "add" || kind === "move" ? { kind, id, peer, api } : { kind, id };
 }
 
-function decodeAnswer(reader: MsgpackReader): MembershipAnswer {
+function decodeResponse(reader: MsgpackReader): MembershipResponse {
   if (reader.bool()) return { ok: true, index: reader.uint(), changed: reader.bool() };
-  return { ok: false, code: oneOf(answerCodes, reader), message: reader.string(textBytesMax) };
+  return { ok: false, code: oneOf(responseCodes, reader), message: reader.string(textBytesMax) };
 }

@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import { encode, entryBytesMax } from "../codec.js";
 import { invariant, unreachable } from "../../protocol/frozen/invariant.js";
 import type { Message, Role } from "../../raft/types.js";
-import type { Pulse } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { Frame, NodeStatus, Refused } from "../links.js";
 import { snapshotSteps, alarmKinds, refusalCodes, type MembershipRequest } from "../links.js";
 
@@ -66,7 +66,7 @@ export const requestKinds = [
   "transfer",
   "move",
 ] as const satisfies readonly MembershipRequest["kind"][];
-export const answerCodes = ["again", ...refusalCodes] as const;
+export const responseCodes = ["again", ...refusalCodes] as const;
 
 export interface EncodedFrame {
   /** The parts of the frame, to be written in this order. */
@@ -159,10 +159,10 @@ function encodeFields(frame: Frame, fields: Field[]): readonly Blob[] {
       return [];
     }
     case "told": {
-      const { number, answer } = frame;
-      fields.push(number, answer.ok);
-      if (answer.ok) fields.push(answer.index, answer.changed);
-      else fields.push(answerCodes.indexOf(answer.code), answer.message);
+      const { number, answer: response } = frame;
+      fields.push(number, response.ok);
+      if (response.ok) fields.push(response.index, response.changed);
+      else fields.push(responseCodes.indexOf(response.code), response.message);
       return [];
     }
     case "snapshot": {
@@ -234,13 +234,13 @@ function encodeStatus(status: NodeStatus, fields: Field[]): void {
     fields.push(backup.url, backup.isEncrypted, backup.isUploading, backup.index, backup.lagMs, backup.problem);
 }
 
-function countedPrefixes({ prefixes }: Pulse): (number | string)[] {
+function countedPrefixes({ prefixes }: WorkerHeartbeat): (number | string)[] {
   const usable = prefixes.filter((prefix) => Buffer.byteLength(prefix) <= prefixBytesMax);
   return [usable.length, ...usable];
 }
 
 /** Format 1 of the frame has only such pulses. */
-function isForAll({ prefixes }: Pulse): boolean {
+function isForAll({ prefixes }: WorkerHeartbeat): boolean {
   return prefixes.length === 1 && prefixes[0] === "";
 }
 

@@ -29,14 +29,14 @@ export interface Hello extends Greeting {
   readonly lane: Lane;
 }
 
-export interface Answer {
+export interface HandshakeResponse {
   readonly status: 400 | 403 | 404 | 405 | 409 | 410 | 412 | 421 | 426;
   readonly reason: string;
   readonly ban?: Ban;
 }
 
 /** The HTTP answer to each refusal. */
-const answers: Readonly<Record<Refusal, Answer>> = {
+const responses: Readonly<Record<Refusal, HandshakeResponse>> = {
   "other cluster": { status: 412, reason: "another cluster" },
   "other data": { status: 412, reason: "another cluster of the same name", ban: "other data" },
   "other founders": { status: 412, reason: "another cluster of the same name, with other founders and no data yet" },
@@ -54,7 +54,7 @@ const answers: Readonly<Record<Refusal, Answer>> = {
 };
 
 export type Admission<G extends Greeting> =
-  { readonly ok: true; readonly greeting: G } | ({ readonly ok: false } & Answer);
+  { readonly ok: true; readonly greeting: G } | ({ readonly ok: false } & HandshakeResponse);
 
 interface PeerRequest {
   readonly method?: string | undefined;
@@ -141,7 +141,7 @@ export function refusalHeaders({
   status,
   reason,
   ban,
-}: Readonly<Omit<Answer, "status"> & { status: number }>): Record<string, string> {
+}: Readonly<Omit<HandshakeResponse, "status"> & { status: number }>): Record<string, string> {
   return { "slct-reason": reason, ...(status === 426 && { upgrade: peerProtocol }), ...(ban && { "slct-ban": ban }) };
 }
 
@@ -153,7 +153,7 @@ export function reasonOf(headers: IncomingHttpHeaders): string {
 /** The reason if the refusal lasts. */
 export function banOf(headers: IncomingHttpHeaders): Ban | undefined {
   // Nodes of release 0.2.0 send only the text of this one.
-  if (reasonOf(headers) === answers["other data"].reason) return "other data";
+  if (reasonOf(headers) === responses["other data"].reason) return "other data";
   return bans.find((one) => one === headers["slct-ban"]);
 }
 
@@ -178,10 +178,10 @@ export function admitCaller({ headers }: PeerRequest, rule: ConnectionRule): Adm
   if (!isWhole(headers)) return refuse(400, "the greeting is damaged");
   const greeting = readGreeting(headers);
   const refusal = rule.refusalOf(greeting);
-  return refusal === undefined ? { ok: true, greeting } : { ok: false, ...answers[refusal] };
+  return refusal === undefined ? { ok: true, greeting } : { ok: false, ...responses[refusal] };
 }
 
-function refuse(status: Answer["status"], reason: string): { readonly ok: false } & Answer {
+function refuse(status: HandshakeResponse["status"], reason: string): { readonly ok: false } & HandshakeResponse {
   return { ok: false, status, reason };
 }
 

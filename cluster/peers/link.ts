@@ -39,7 +39,7 @@ export interface LinkOptions {
   /** The most bytes that wait to be written. One frame is always accepted. */
   readonly queueBytesMax: number;
   /** Whether the node that answered is the wanted one. */
-  readonly isKnown: (answered: Host) => boolean;
+  readonly isKnown: (responded: Host) => boolean;
   readonly onUp: () => void;
   /** The open link has closed. */
   readonly onDown: (reason: string) => void;
@@ -161,11 +161,11 @@ export class Link {
     dialed.on("upgrade", (response, socket) => {
       // From here on, the request no longer handles the errors of its socket.
       socket.on("error", () => socket.destroy());
-      const answered = welcomedBy(response.headers, to.id);
-      if (over || this.#closed || answered === undefined || !isKnown(answered)) {
+      const responded = welcomedBy(response.headers, to.id);
+      if (over || this.#closed || responded === undefined || !isKnown(responded)) {
         socket.destroy();
         const other = "its data directory is another one, or its version of slct is too old";
-        return fail(answered === undefined ? "not the node that was dialed" : other);
+        return fail(responded === undefined ? "not the node that was dialed" : other);
       }
       over = true;
       clearTimeout(patience);
@@ -185,7 +185,7 @@ export class Link {
 
   #open(socket: Socket): void {
     let unanswered = 0;
-    const pulse = setInterval(() => {
+    const workerHeartbeat = setInterval(() => {
       if (unanswered >= (socket.writableLength > 0 ? busyPingsMax : silentPingsMax))
         return this.#drop(socket, "silent");
       unanswered++;
@@ -200,7 +200,7 @@ export class Link {
     });
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
-      clearInterval(pulse);
+      clearInterval(workerHeartbeat);
       this.#drop(socket, "closed by the peer");
     });
     this.#socket = socket;

@@ -197,7 +197,7 @@ class Mesh implements OpenPeers {
       greeting: () => this.#greeting(node),
       timing: this.#timing,
       queueBytesMax: queueBytesMax?.[lane] ?? defaultQueueBytesMax[lane],
-      isKnown: (answered) => this.#rule.recognises(node, answered),
+      isKnown: (responded) => this.#rule.recognises(node, responded),
       onUp: () => {
         this.#emit({ kind: "up", node, lane });
         if (!this.#closed) handler.onLink(node);

@@ -121,8 +121,8 @@ export class Findings {
   /** The first member of a circle has reported it. */
   async #stuck(state: State): Promise<FindingOut | undefined> {
     const { nowMs, olderMs } = this.#query;
-    const isInCircle = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));
-    const problem = isInCircle ? undefined : await findStuck(this.#store, this.#pacer, { state, nowMs });
+    const isInDeadlock = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));
+    const problem = isInDeadlock ? undefined : await findStuck(this.#store, this.#pacer, { state, nowMs });
     return problem && nowMs - problem.Since >= olderMs ? findingOf(problem, state.id) : undefined;
   }
 

@@ -3,7 +3,7 @@
  * Each keeps its own answer, and all keep their order.
  */
 import type { Command } from "../../select/command.js";
-import type { AnswerOf, Outcome } from "../../select/outcome.js";
+import type { ResponseOf, Outcome } from "../../select/outcome.js";
 import type { Committed } from "../node.js";
 import { areAdmittedAlike } from "./alarm-gate.js";
 
@@ -30,12 +30,12 @@ export class Groups {
     this.#options = options;
   }
 
-  submit<C extends Command>(command: C, mayShare: boolean): Promise<Committed<AnswerOf<C>>> {
+  submit<C extends Command>(command: C, mayShare: boolean): Promise<Committed<ResponseOf<C>>> {
     const shares = mayShare && !this.#isClosed;
     const [first] = this.#members;
     // The leader takes or refuses a whole entry.
     if (first && !(shares && areAdmittedAlike(first.command, command))) this.flush();
-    return (shares ? this.#join(command) : this.#options.propose(command)) as Promise<Committed<AnswerOf<C>>>;
+    return (shares ? this.#join(command) : this.#options.propose(command)) as Promise<Committed<ResponseOf<C>>>;
   }
 
   flush(): void {

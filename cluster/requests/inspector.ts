@@ -13,7 +13,7 @@ import { existing } from "../inspect/partners.js";
 import { claimRows, rowsAhead } from "../inspect/takes.js";
 import { trafficOf, valuesOf, waitersOf } from "../inspect/channel.js";
 import { addToGroups } from "../inspect/findings.js";
-import type { Pulse } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import { Reader } from "../inspect/reader.js";
 import { historyOf, whyOf } from "../inspect/state.js";
 import { Traffic } from "../inspect/traffic.js";
@@ -65,9 +65,9 @@ export class Inspector {
   }
 
   /** This node or another one has got these pulses. */
-  onPulses(pulses: readonly Pulse[]): void {
+  onWorkerHeartbeats(workerHeartbeats: readonly WorkerHeartbeat[]): void {
     const nowMs = this.#nowMs();
-    for (const pulse of pulses) this.#workers.onPulse(pulse, nowMs);
+    for (const workerHeartbeat of workerHeartbeats) this.#workers.onWorkerHeartbeat(workerHeartbeat, nowMs);
   }
 
   /** @param index the applied index. @throws SlctError `overloaded` */
@@ -77,7 +77,7 @@ export class Inspector {
     if (stale && kept && beganMs < kept.untilMs && kept.reading.index >= minIndex) return kept.reading;
     if (this.#running >= runningMax) throw new SlctError("overloaded", `${runningMax} inspections run already`);
     this.#running += 1;
-    const record = await this.#answer(question).finally(() => (this.#running -= 1));
+    const record = await this.#respond(question).finally(() => (this.#running -= 1));
     this.#kept.delete(key);
     if (record === undefined) return { index };
     const reading = { index, record };
@@ -88,7 +88,7 @@ export class Inspector {
     return reading;
   }
 
-  async #answer(question: Question): Promise<Inspection | undefined> {
+  async #respond(question: Question): Promise<Inspection | undefined> {
     const { kind, name, visible } = question;
     const reader = new Reader(unpacked(this.#store), this.#traffic, visible);
     const pacer = new Pacer(reader, this.#time);

@@ -9,7 +9,7 @@
 import { encodeEntry } from "../codec.js";
 import { SlctError } from "../../protocol/errors.js";
 import { countOf, type Command } from "../../select/command.js";
-import type { AnswerOf, Outcome } from "../../select/outcome.js";
+import type { ResponseOf, Outcome } from "../../select/outcome.js";
 import type { NodeId, Term } from "../../raft/types.js";
 import { isHousekeeping } from "./alarm-gate.js";
 import { systemTime, type Time } from "../environment.js";
@@ -103,7 +103,7 @@ export class Proposals {
    * @param fence the only term in which it may be proposed, if it was decided under one
    * @throws SlctError `overloaded`, `no_leader`, `too_large`: nothing happened; `timeout`: it may still be applied
    */
-  submit<C extends Command>(command: C, leadership: Leadership, fence?: Term): Promise<Committed<AnswerOf<C>>> {
+  submit<C extends Command>(command: C, leadership: Leadership, fence?: Term): Promise<Committed<ResponseOf<C>>> {
     const { node, epoch, proposalsMax, proposalBytesMax } = this.#options;
     if (this.#closed) return Promise.reject(new SlctError("no_leader", "this node is shutting down"));
     if (leadership.leader === null && leadership.hopeless) return Promise.reject(noLeader());
@@ -112,12 +112,12 @@ export class Proposals {
       return Promise.reject(new SlctError("overloaded", "too many requests wait to be committed; nothing was done"));
     }
     const seq = ++this.#seq;
-    return new Promise((answer, reject) => {
+    return new Promise((response, reject) => {
       // Throws if it is too large for the log.
       const data = encodeEntry({ node, epoch, seq }, command);
       const startedMs = this.#time.nowMs();
       // The engine answers each command with its own kind (AnswerOf).
-      const resolve = answer as (committed: Committed) => void;
+      const resolve = response as (committed: Committed) => void;
       const proposal: Proposal = {
         seq,
         data,
@@ -164,7 +164,7 @@ export class Proposals {
   applied(
     seq: number,
     committed: { readonly index: number; readonly outcome: Outcome },
-    hold: (answer: () => void) => void = (answer) => answer(),
+    hold: (respond: () => void) => void = (response) => response(),
   ): void {
     const proposal = this.#open.get(seq);
     if (proposal === undefined) return;

@@ -7,10 +7,10 @@ import type { Command } from "../../select/command.js";
 import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, Term } from "../../raft/types.js";
-import type { Pulse } from "../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
-import type { Host } from "../replica-context.js";
+import type { ReplicaContext } from "../replica-context.js";
 import type { Forward, Frame, Limit } from "../links.js";
 import type { LogStore, Store } from "../storage.js";
 import { Wakings } from "./wakings.js";
@@ -19,7 +19,7 @@ import { Groups } from "./groups.js";
 import { Inspector } from "./inspector.js";
 import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
-import { Pulses } from "./worker-heartbeats.js";
+import { WorkerHeartbeats } from "./worker-heartbeats.js";
 import { Reads } from "./reads.js";
 import { SharedIds } from "./shared-ids.js";
 import { Timers } from "./timers.js";
@@ -33,7 +33,7 @@ export interface RequestMetrics {
 }
 
 export interface RequestsOptions {
-  readonly host: Host;
+  readonly context: ReplicaContext;
   readonly config: NodeConfig;
   /** Number of this start of the node. */
   readonly epoch: number;
@@ -69,7 +69,7 @@ export class Requests {
   readonly reads: Reads;
   readonly waits: Waits;
   readonly timers: Timers;
-  readonly pulses: Pulses;
+  readonly workerHeartbeats: WorkerHeartbeats;
   readonly feed: Feed;
   readonly inspector: Inspector;
   readonly sharedIds: SharedIds;
@@ -78,12 +78,12 @@ export class Requests {
   #isDrained = false;
 
   constructor(options: RequestsOptions) {
-    const { host, config, epoch, raft, log, store, health, metrics } = options;
+    const { context, config, epoch, raft, log, store, health, metrics } = options;
     const { id: node, requestTimeoutMs: timeoutMs, waitsMax } = config;
-    const { time } = host.environment;
+    const { time } = context.environment;
     const applied = () => store.appliedIndex;
-    const clock = () => host.stampMs();
-    const wake = () => host.wake();
+    const clock = () => context.stampMs();
+    const wake = () => context.wake();
     const fresh = () => this.reads.fresh({ stale: false, minIndex: 0 }, options.leadership());
     this.#options = options;
     this.proposals = new Proposals({
@@ -106,7 +106,7 @@ export class Requests {
       limit: () => health.limit(),
       refuse: (origin, refused) => {
         if (origin === node) this.proposals.refused(refused);
-        else host.links.send(origin, { kind: "refused", ...refused });
+        else context.links.send(origin, { kind: "refused", ...refused });
       },
     });
     const ask = (context: number) => raft.readIndex(context);
@@ -118,8 +118,8 @@ export class Requests {
       replayedTo: log.lastIndex(),
       clock,
       time,
-      submit: (command) => host.submit(command),
-      onError: (message, error) => host.onError(message, error),
+      submit: (command) => context.submit(command),
+      onError: (message, error) => context.onError(message, error),
     });
     this.timers = new Timers({
       store,
@@ -128,15 +128,15 @@ export class Requests {
       // Deadlines were found due under this term: only its leader may propose them.
       submit: (command) => this.proposals.submit(command, options.leadership(), raft.term),
       observeLateness: (seconds) => metrics.timerLagSeconds.observe(seconds),
-      onError: (error) => host.onFatal(error),
+      onError: (error) => context.onFatal(error),
     });
-    this.pulses = new Pulses({
+    this.workerHeartbeats = new WorkerHeartbeats({
       store,
       time,
-      tell: (pulses) => this.#tellPulses(pulses),
+      tell: (workerHeartbeats) => this.#tellWorkerHeartbeats(workerHeartbeats),
       fresh,
-      submit: (command) => host.submit(command),
-      onError: (message, error) => host.onError(message, error),
+      submit: (command) => context.submit(command),
+      onError: (message, error) => context.onError(message, error),
     });
     this.inspector = new Inspector(store, time);
     this.sharedIds = new SharedIds({ store, time, fresh, othersShare: () => health.hasMemberWithoutTokens() });
@@ -146,14 +146,14 @@ export class Requests {
 
   /** Drops from the log what requests of an earlier run of this node left waiting: their clients are gone. */
   async forgetEarlier(): Promise<void> {
-    const { host, config, epoch } = this.#options;
+    const { context, config, epoch } = this.#options;
     while (!this.#isDrained) {
-      const forgotten = await host.submit({ kind: "forget", node: config.id, epoch }).then(
+      const forgotten = await context.submit({ kind: "forget", node: config.id, epoch }).then(
         ({ outcome }) => outcome.ok,
         () => false,
       );
       if (forgotten) return;
-      await pause(host.environment.time, forgetRetryMs);
+      await pause(context.environment.time, forgetRetryMs);
     }
   }
 
@@ -171,17 +171,17 @@ export class Requests {
     this.groups.flush();
     this.proposals.sweep(leadership);
     this.reads.sweep(leadership);
-    this.pulses.sweep();
+    this.workerHeartbeats.sweep();
   }
 
   onFrame(from: NodeId, frame: Extract<Frame, { kind: "forward" | "refused" | "pulses" }>): void {
     if (frame.kind === "refused") return this.proposals.refused(frame);
     if (frame.kind === "pulses") {
-      this.inspector.onPulses(frame.pulses);
-      return this.pulses.onHeardElsewhere(frame.pulses);
+      this.inspector.onWorkerHeartbeats(frame.pulses);
+      return this.workerHeartbeats.onHeardElsewhere(frame.pulses);
     }
     this.intake.accept(from, frame.epoch, frame.term, frame.proposals);
-    this.#options.host.wake();
+    this.#options.context.wake();
   }
 
   /** This node applied its command `seq`. Its effects were passed on before. */
@@ -189,7 +189,7 @@ export class Requests {
     // The entries that go on waking are deadlines of the leader, which must not wait for themselves.
     const effects = command.kind === "expire" ? [] : applied.effects;
     const { outcome } = applied;
-    this.proposals.applied(seq, { index, outcome }, (answer) => this.#wakings.hold(effects, answer));
+    this.proposals.applied(seq, { index, outcome }, (response) => this.#wakings.hold(effects, response));
   }
 
   /** An effect of an applied entry reaches the requests, timers and readers of events that it concerns. */
@@ -226,7 +226,7 @@ export class Requests {
   drain(): void {
     this.#isDrained = true;
     this.waits.close();
-    this.pulses.close();
+    this.workerHeartbeats.close();
     this.feed.close();
   }
 
@@ -239,16 +239,16 @@ export class Requests {
     this.reads.close();
   }
 
-  #tellPulses(pulses: readonly Pulse[]): void {
-    const { host, config, raft } = this.#options;
-    this.inspector.onPulses(pulses);
+  #tellWorkerHeartbeats(workerHeartbeats: readonly WorkerHeartbeat[]): void {
+    const { context, config, raft } = this.#options;
+    this.inspector.onWorkerHeartbeats(workerHeartbeats);
     for (const { id } of raft.configuration.members)
-      if (id !== config.id) host.links.send(id, { kind: "pulses", pulses });
+      if (id !== config.id) context.links.send(id, { kind: "pulses", pulses: workerHeartbeats });
   }
 
   #sendToLeader(leader: NodeId, term: Term, proposals: readonly Forward[]): void {
-    const { host, config, epoch } = this.#options;
+    const { context, config, epoch } = this.#options;
     if (leader === config.id) this.intake.accept(config.id, epoch, term, proposals);
-    else host.links.send(leader, { kind: "forward", origin: config.id, epoch, term, proposals });
+    else context.links.send(leader, { kind: "forward", origin: config.id, epoch, term, proposals });
   }
 }

@@ -55,8 +55,8 @@ export class SharedIds {
 }
 
 /** The case that has won, or those that still wait. */
-function casesOf(store: Pick<Store, "get">, { answer, waiting }: Remembered): PlainRequest["cases"] {
-  if (answer?.kind === "result") return [answer.result];
+function casesOf(store: Pick<Store, "get">, { answer: response, waiting }: Remembered): PlainRequest["cases"] {
+  if (response?.kind === "result") return [response.result];
   const demand = waiting && (store.get(keys.demand(waiting.demand)) as Demand | undefined);
   const carrier = demand && (store.get(keys.state(demand.match)) as State | undefined);
   return carrier?.selects[0]?.cases ?? [];

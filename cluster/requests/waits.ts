@@ -8,14 +8,14 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import type { Acceptance, AnswerOf, Effect, HandOut } from "../../select/outcome.js";
+import type { Acceptance, ResponseOf, Effect, StateDelivery } from "../../select/outcome.js";
 import type { Ref, Result } from "../../select/types.js";
 import { pause, systemTime, type Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed, Waitable } from "../node.js";
 
 type Arrival = { readonly index: number } & (
-  | { readonly kind: "granted"; readonly handOuts: readonly HandOut[]; readonly shared: boolean }
+  | { readonly kind: "granted"; readonly handOuts: readonly StateDelivery[]; readonly shared: boolean }
   | { readonly kind: "result"; readonly result: Result }
 );
 
@@ -50,7 +50,7 @@ interface Parked {
   readonly index: number;
   readonly outcome: Acceptance;
   /** It waits for states, which can be given back; not for a value. */
-  readonly handsOut: boolean;
+  readonly delivers: boolean;
   /** It has a Request-Id: a repetition may wait for the same answer, at another node. */
   readonly repeatable: boolean;
   readonly waitMs: number;
@@ -93,9 +93,9 @@ export class Waits {
   async submit<C extends Waitable>(
     build: (ref: Ref) => C,
     options: { waitMs: number; signal: AbortSignal },
-  ): Promise<Committed<AnswerOf<C>>> {
+  ): Promise<Committed<ResponseOf<C>>> {
     // What comes later to a command is of the kind that it would have got at once.
-    return (await this.#submit(build, options)) as Committed<AnswerOf<C>>;
+    return (await this.#submit(build, options)) as Committed<ResponseOf<C>>;
   }
 
   async #submit(build: (ref: Ref) => Waitable, options: { waitMs: number; signal: AbortSignal }): Promise<Committed> {
@@ -110,7 +110,7 @@ export class Waits {
       if (!outcome.ok) return { index, outcome };
       const kind = kindOf(command);
       if (outcome.answer.kind !== "parked")
-        return this.#answered(index, outcome, options.signal.aborted && !kind.repeatable);
+        return this.#responded(index, outcome, options.signal.aborted && !kind.repeatable);
       return await this.#parked({ ref, wait, index, outcome, ...kind, ...options });
     } finally {
       this.#open.delete(ref.seq);
@@ -162,13 +162,13 @@ export class Waits {
   }
 
   /** The states in a repeated answer may already have a holder. */
-  #answered(index: number, outcome: Acceptance, isUnwanted: boolean): Committed {
-    const { answer } = outcome;
-    if (answer.kind !== "handOuts") return { index, outcome };
+  #responded(index: number, outcome: Acceptance, isUnwanted: boolean): Committed {
+    const { answer: response } = outcome;
+    if (response.kind !== "handOuts") return { index, outcome };
     if (outcome.repeated === true) return { index, outcome, shared: true };
-    const handOuts = this.#current(answer.handOuts);
-    if (isUnwanted) this.#giveBack(handOuts);
-    return { index, outcome: { ...outcome, answer: { ...answer, handOuts } } };
+    const deliveries = this.#current(response.handOuts);
+    if (isUnwanted) this.#giveBack(deliveries);
+    return { index, outcome: { ...outcome, answer: { ...response, handOuts: deliveries } } };
   }
 
   async #parked(parked: Parked): Promise<Committed> {
@@ -183,30 +183,30 @@ export class Waits {
     cancel();
     signal.removeEventListener("abort", wait.end);
     if (wait.arrival !== undefined) return this.#arrived(wait.arrival, parked);
-    if (wait.dropped === "forgotten" && parked.repeatable && !parked.handsOut) throw unknownEnd();
+    if (wait.dropped === "forgotten" && parked.repeatable && !parked.delivers) throw unknownEnd();
     if (wait.dropped !== undefined) return { index, outcome };
     return this.#withdraw(parked);
   }
 
   #arrived({ index, ...arrival }: Arrival, { outcome, signal, repeatable }: Parked): Committed {
     if (arrival.kind === "result") return { index, outcome: { ...outcome, answer: arrival } };
-    const handOuts = this.#current(arrival.handOuts);
+    const deliveries = this.#current(arrival.handOuts);
     // The state was deleted or has another holder by now. The PUT itself was accepted.
-    if (handOuts.length === 0) return { index, outcome };
-    if (signal.aborted && !repeatable) this.#giveBack(handOuts);
-    const answer = { ...outcome.answer, kind: "handOuts", handOuts } as const;
-    return { index, outcome: { ...outcome, answer }, shared: arrival.shared };
+    if (deliveries.length === 0) return { index, outcome };
+    if (signal.aborted && !repeatable) this.#giveBack(deliveries);
+    const response = { ...outcome.answer, kind: "handOuts", handOuts: deliveries } as const;
+    return { index, outcome: { ...outcome, answer: response }, shared: arrival.shared };
   }
 
   /** Without those whose lease ended while this process was stopped: they may have another holder. */
-  #current(handOuts: readonly HandOut[]): readonly HandOut[] {
+  #current(deliveries: readonly StateDelivery[]): readonly StateDelivery[] {
     const nowMs = this.#options.clock?.() ?? -Infinity;
-    return handOuts.filter(({ state }) => state.lock === undefined || state.lock.untilMs > nowMs);
+    return deliveries.filter(({ state }) => state.lock === undefined || state.lock.untilMs > nowMs);
   }
 
   /** What arrives before the entry of the withdrawal is the answer. */
   async #withdraw(parked: Parked): Promise<Committed> {
-    const { ref, wait, index, outcome, handsOut, signal } = parked;
+    const { ref, wait, index, outcome, delivers, signal } = parked;
     let withdrawnIndex: number | undefined;
     failpoint("waits.before-withdraw");
     try {
@@ -217,12 +217,12 @@ export class Waits {
     }
     if (wait.arrival !== undefined) return this.#arrived(wait.arrival, parked);
     // A state that still comes is given back. A value that still comes would be lost, so the client has to ask again.
-    if (withdrawnIndex === undefined && wait.dropped === undefined && !handsOut) throw unknownEnd();
+    if (withdrawnIndex === undefined && wait.dropped === undefined && !delivers) throw unknownEnd();
     return { index: withdrawnIndex ?? index, outcome };
   }
 
-  #giveBack(handOuts: readonly HandOut[]): void {
-    for (const { state } of handOuts) {
+  #giveBack(deliveries: readonly StateDelivery[]): void {
+    for (const { state } of deliveries) {
       if (state.lock === undefined) continue;
       this.#options
         .submit({ kind: "unlock", id: state.id, lock: state.lock.token, delayMs: 0 })
@@ -271,8 +271,8 @@ function drop(wait: Wait, why: "forgotten" | "withdrawn"): void {
   wait.end();
 }
 
-function kindOf(command: Waitable): { handsOut: boolean; repeatable: boolean } {
-  return { handsOut: command.kind !== "select", repeatable: "requestId" in command && command.requestId !== undefined };
+function kindOf(command: Waitable): { delivers: boolean; repeatable: boolean } {
+  return { delivers: command.kind !== "select", repeatable: "requestId" in command && command.requestId !== undefined };
 }
 
 function unknownEnd(): SlctError {

@@ -24,10 +24,10 @@ export class Wakings {
   }
 
   /** Calls `answer` when the entry with these effects has woken everybody; mostly at once. */
-  hold(effects: readonly Effect[], answer: () => void): void {
+  hold(effects: readonly Effect[], respond: () => void): void {
     const chans = new Set(effects.flatMap((one) => (one.kind === "waking" && !one.over ? [one.chan] : [])));
-    if (chans.size === 0) return answer();
-    const held = { chans, answer };
+    if (chans.size === 0) return respond();
+    const held = { chans, answer: respond };
     this.#held.add(held);
     this.#time.after(heldMsMax, () => this.#release(held));
   }

@@ -6,18 +6,18 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import { has } from "../../protocol/frozen/features.js";
-import { covers, senderOf, type Pulse } from "../../protocol/worker-heartbeat.js";
+import { covers, senderOf, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { Command } from "../../select/command.js";
 import { BySender } from "../inspect/senders.js";
 import { versionIn } from "../../select/version.js";
 import type { Time } from "../environment.js";
 import { search, type Readable } from "./search.js";
 
-export interface PulsesOptions {
+export interface WorkerHeartbeatsOptions {
   readonly store: Readable;
   readonly time: Pick<Time, "nowMs">;
   /** Tells the other members that this node has heard these workers. */
-  readonly tell: (pulses: readonly Pulse[]) => void;
+  readonly tell: (workerHeartbeats: readonly WorkerHeartbeat[]) => void;
   /** A linearizable read. */
   readonly fresh: () => Promise<void>;
   readonly submit: (command: Command) => Promise<unknown>;
@@ -25,9 +25,9 @@ export interface PulsesOptions {
 }
 
 interface Watch {
-  readonly pulse: Pulse;
+  readonly heartbeat: WorkerHeartbeat;
   /** Pulses of the same name with other prefixes since its last one, by sender. The leases that they cover may be theirs. */
-  readonly namesakes: Map<string, Pulse>;
+  readonly namesakes: Map<string, WorkerHeartbeat>;
   /** Rounds since its last pulse. Unlike a clock, they stand still while this node is stalled. */
   rounds: number;
   /** Another node has got one pulse since. That node may have read it late, and have given up its own watch for this one. */
@@ -47,40 +47,41 @@ export const watchedMax = 10_000;
 /** Leases that are ended at the same time. */
 const endedMax = 100;
 
-export class Pulses {
-  readonly #options: PulsesOptions;
+export class WorkerHeartbeats {
+  readonly #options: WorkerHeartbeatsOptions;
   readonly #watches = new BySender<Watch>();
-  readonly #untold = new Map<string, Pulse>();
+  readonly #untold = new Map<string, WorkerHeartbeat>();
   #roundAtMs = 0;
   #isEnding = false;
   #isClosed = false;
 
-  constructor(options: PulsesOptions) {
+  constructor(options: WorkerHeartbeatsOptions) {
     this.#options = options;
   }
 
   /** @throws SlctError `overloaded` */
-  hear(pulse: Pulse): void {
+  hear(workerHeartbeat: WorkerHeartbeat): void {
     // Without the feature, leases have no names of workers, and other members may not know the frame.
     if (!has(versionIn(this.#options.store), "pulses")) return;
-    if (this.#watches.size >= watchedMax && !this.#watches.get(pulse))
+    if (this.#watches.size >= watchedMax && !this.#watches.get(workerHeartbeat))
       throw new SlctError("overloaded", `this node watches ${watchedMax} workers already`);
-    this.#untold.set(senderOf(pulse), pulse);
-    this.#noteAtNamesakes(pulse);
-    if (!this.#isClosed) this.#watches.set({ pulse, namesakes: new Map(), rounds: 0 });
+    this.#untold.set(senderOf(workerHeartbeat), workerHeartbeat);
+    this.#noteAtNamesakes(workerHeartbeat);
+    if (!this.#isClosed) this.#watches.set({ heartbeat: workerHeartbeat, namesakes: new Map(), rounds: 0 });
   }
 
-  onHangUp(pulse: Pulse): void {
-    const watch = this.#watches.get(pulse);
+  onHangUp(workerHeartbeat: WorkerHeartbeat): void {
+    const watch = this.#watches.get(workerHeartbeat);
     if (watch && !watch.isShared) watch.hasHungUp = true;
   }
 
-  onHeardElsewhere(pulses: readonly Pulse[]): void {
-    for (const pulse of pulses) {
-      this.#noteAtNamesakes(pulse);
-      const watch = this.#watches.get(pulse);
+  onHeardElsewhere(workerHeartbeats: readonly WorkerHeartbeat[]): void {
+    for (const workerHeartbeat of workerHeartbeats) {
+      this.#noteAtNamesakes(workerHeartbeat);
+      const watch = this.#watches.get(workerHeartbeat);
       if (watch?.isShared) this.#watches.delete(watch);
-      else if (watch) this.#watches.set({ pulse, namesakes: new Map(), rounds: 0, isShared: true });
+      else if (watch)
+        this.#watches.set({ heartbeat: workerHeartbeat, namesakes: new Map(), rounds: 0, isShared: true });
     }
   }
 
@@ -111,10 +112,10 @@ export class Pulses {
     this.#watches.clear();
   }
 
-  #noteAtNamesakes(pulse: Pulse): void {
-    const own = this.#watches.get(pulse);
-    for (const watch of this.#watches.named(pulse.worker))
-      if (watch !== own) watch.namesakes.set(senderOf(pulse), pulse);
+  #noteAtNamesakes(workerHeartbeat: WorkerHeartbeat): void {
+    const own = this.#watches.get(workerHeartbeat);
+    for (const watch of this.#watches.named(workerHeartbeat.worker))
+      if (watch !== own) watch.namesakes.set(senderOf(workerHeartbeat), workerHeartbeat);
   }
 
   async #endLeases(silent: ReadonlySet<Watch>): Promise<void> {
@@ -141,6 +142,6 @@ export class Pulses {
 }
 
 /** Whether a lease of this state with the name of the watched worker can belong to no other worker that is alive. */
-function isSoleHolder({ pulse, namesakes }: Watch, id: string): boolean {
-  return covers(pulse, id) && ![...namesakes.values()].some((other) => covers(other, id));
+function isSoleHolder({ heartbeat: workerHeartbeat, namesakes }: Watch, id: string): boolean {
+  return covers(workerHeartbeat, id) && ![...namesakes.values()].some((other) => covers(other, id));
 }

@@ -13,7 +13,7 @@ import type { ArchiveHeader } from "./archive-format.js";
 import { Backups } from "./backups.js";
 import { readConfiguration } from "../members/configuration.js";
 import type { NodeConfig } from "../config.js";
-import type { Host } from "../replica-context.js";
+import type { ReplicaContext } from "../replica-context.js";
 import type { Incoming } from "./incoming.js";
 import type { Install } from "./install.js";
 import { cutIndex, type Need } from "./kept-log.js";
@@ -30,7 +30,7 @@ export interface SnapshotStorage {
 }
 
 export interface SnapshotsOptions {
-  readonly host: Host;
+  readonly context: ReplicaContext;
   readonly config: NodeConfig;
   readonly raft: Raft;
   readonly log: LogStore;
@@ -56,11 +56,11 @@ export class Snapshots {
   #compacting: Promise<void> | undefined;
 
   constructor(options: SnapshotsOptions) {
-    const { host, config, raft, log, store, storage, needsSnapshot, first, logger } = options;
+    const { context, config, raft, log, store, storage, needsSnapshot, first, logger } = options;
     const { id: self, clusterId } = config;
-    const { time } = host.environment;
+    const { time } = context.environment;
     this.#options = options;
-    const send = (to: NodeId, notice: SnapshotNotice) => host.links.send(to, { kind: "snapshot", ...notice });
+    const send = (to: NodeId, notice: SnapshotNotice) => context.links.send(to, { kind: "snapshot", ...notice });
     const header = (view: ReadView) => snapshotHeader(view, { clusterId, first });
     this.backups = new Backups({ store, header, time });
     this.#source = new SnapshotSource({ store, raft, send, time, logger, header });
@@ -73,10 +73,10 @@ export class Snapshots {
       logger,
       incoming: storage.incoming,
       wantedFrom: needsSnapshot ? Math.max(1, log.firstIndex() - 1) : undefined,
-      pull: (from, path, signal) => host.links.pull(from, path, signal),
+      pull: (from, path, signal) => context.links.pull(from, path, signal),
       onArrived: (snapshot) => {
         raft.step(snapshot);
-        host.wake();
+        context.wake();
         return raft.installing;
       },
     });
@@ -123,14 +123,14 @@ export class Snapshots {
 
   /** Compacts the log up to the flushed index, unless members or `others` need more of it. */
   compactLog(others: readonly Need[]): void {
-    const { host, config, log, store, diskFreeBytes } = this.#options;
+    const { context, config, log, store, diskFreeBytes } = this.#options;
     const isTight = (diskFreeBytes() ?? Infinity) < config.diskFreeMin * tightFactor;
     const bytesFrom = (index: Index) => log.bytesFrom(index);
     const needs = [...this.#source.needs, ...others];
     const cutTo = cutIndex(needs, { flushedIndex: store.flushedIndex, isTight, bytesFrom });
     this.#compacting ??= log
       .compact(cutTo, config.logTailBytes)
-      .catch((error: unknown) => host.onFatal(error))
+      .catch((error: unknown) => context.onFatal(error))
       .finally(() => (this.#compacting = undefined));
   }
 

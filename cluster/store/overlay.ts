@@ -3,7 +3,7 @@
  * next one takes new changes.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Place } from "./value-reader.js";
+import type { ValuePosition } from "./value-reader.js";
 import { compareKeys, keys } from "../../select/keys.js";
 import type { Changes } from "../../select/view.js";
 
@@ -15,7 +15,7 @@ export interface Stored {
   /** Checksum of the record, or {@link absent}. */
   readonly sum: number;
   /** Its place in the value files; undefined if it is in LevelDB. */
-  readonly place: Place | undefined;
+  readonly place: ValuePosition | undefined;
 }
 
 export const nothingStored: Stored = { sum: absent, place: undefined };
@@ -32,7 +32,7 @@ export interface Slot {
   base: Stored | undefined;
   /** Checksum and place of this record, once a flush has written it. */
   sum: number;
-  place: Place | undefined;
+  place: ValuePosition | undefined;
 }
 
 /** For all keys that are known to have no record. */

@@ -11,7 +11,7 @@ import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import { keys } from "../../select/keys.js";
 import type { Account } from "./value-files.js";
-import type { Place } from "./value-reader.js";
+import type { ValuePosition } from "./value-reader.js";
 
 /** A record is `checksum (4 bytes, little endian) · msgpack`. */
 const checksumBytes = 4;
@@ -42,7 +42,7 @@ export function belongsInValueFile(key: string, stored: Buffer): boolean {
 
 /** Where a large record is. */
 export interface Pointer {
-  readonly place: Place;
+  readonly place: ValuePosition;
   /** Checksum of the record. */
   readonly sum: number;
 }

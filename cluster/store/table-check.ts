@@ -17,7 +17,7 @@ const blockTrailerBytes = 5;
 const compressedKind = 1;
 
 /** Where a block is. */
-interface Place {
+interface BlockHandle {
   readonly offset: number;
   readonly size: number;
 }
@@ -52,7 +52,7 @@ async function checkBlocks(
   const footerAt = size - footerBytes;
   if (footerAt < 0) throw damaged("store", "a table is too short", { file });
   /** A block with its trailer. */
-  const readBlock = async ({ offset, size }: Place): Promise<Buffer> => {
+  const readBlock = async ({ offset, size }: BlockHandle): Promise<Buffer> => {
     if (!(offset + size + blockTrailerBytes <= footerAt))
       throw damaged("store", "the index of a table is unreadable", { file, offset: footerAt });
     const block = await read(offset, size + blockTrailerBytes);
@@ -69,7 +69,7 @@ async function checkBlocks(
   for (const place of [...placesIn(filters), ...(whole ? placesIn(index) : [])]) await readBlock(place);
 }
 
-function nextPlace(numbers: NumberReader): Place {
+function nextPlace(numbers: NumberReader): BlockHandle {
   return { offset: numbers.next(), size: numbers.next() };
 }
 
@@ -77,12 +77,12 @@ function nextPlace(numbers: NumberReader): Place {
  * The places in an index or in the list of filters. An entry is `0 · length of the key · length of the place · key ·
  * place`. After the entries come the offset of each and their count, 4 bytes each.
  */
-function placesIn(stored: Buffer): Place[] {
+function placesIn(stored: Buffer): BlockHandle[] {
   const content = stored.subarray(0, -blockTrailerBytes);
   const block = stored[content.length] === compressedKind ? uncompress(content) : content;
   const count = block.readUInt32LE(block.length - 4);
   const end = block.length - 4 * (count + 1);
-  const places: Place[] = [];
+  const places: BlockHandle[] = [];
   for (const numbers = new NumberReader(block); numbers.at < end;) {
     numbers.next();
     const keyBytes = numbers.next();

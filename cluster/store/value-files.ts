@@ -18,7 +18,7 @@ import { writeAll } from "../disk/write.js";
 import { failpoint } from "../failpoint.js";
 import { StorageError } from "../disk/storage-error.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
-import { frameBytes, frameHead, ValueReader, valueFileName, type Place } from "./value-reader.js";
+import { frameBytes, frameHead, ValueReader, valueFileName, type ValuePosition } from "./value-reader.js";
 
 /** The size of a file, and how much of it is dead, which means that nothing points to it. */
 export interface Account {
@@ -129,7 +129,7 @@ export class ValueFiles {
   // ------------------------------------------------------------------------------------------------------ writing
 
   /** Appends a record, given in one or more pieces. LevelDB must not point to it before {@link sync}. */
-  append(key: string, ...record: readonly Uint8Array[]): Place {
+  append(key: string, ...record: readonly Uint8Array[]): ValuePosition {
     const active = (this.#active ??= this.#begin());
     const length = record.reduce((sum, piece) => sum + piece.length, 0);
     const head = frameHead(key, length);
@@ -161,7 +161,7 @@ export class ValueFiles {
   }
 
   /** Marks the record of `key` at `place` as dead. */
-  release(key: string, place: Place): void {
+  release(key: string, place: ValuePosition): void {
     const bytes = frameBytes(key, place.length);
     this.#account(place.file).dead += bytes;
     this.#diedBytes += bytes;
@@ -180,7 +180,7 @@ export class ValueFiles {
   // ---------------------------------------------------------------------------------------------------- collecting
 
   /** Whether the record at `place` may have been moved, because its file is being collected or is gone. */
-  isMoving(place: Place | undefined): boolean {
+  isMoving(place: ValuePosition | undefined): boolean {
     return place !== undefined && (place.file === this.collecting || !this.#accounts.has(place.file));
   }
 

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { isMissing, readErrorOf, StorageError } from "../disk/storage-error.js";
 
 /** Where a record is in the value files. */
-export interface Place {
+export interface ValuePosition {
   readonly file: number;
   /** Offset of the record, behind the start of its frame. */
   readonly offset: number;
@@ -62,7 +62,7 @@ export function readFrame(bytes: Buffer, at: number): Frame {
 export interface FoundRecord {
   readonly key: string;
   readonly record: Buffer;
-  readonly place: Place;
+  readonly place: ValuePosition;
   /** Where the next frame starts in the file. */
   readonly end: number;
 }
@@ -104,7 +104,7 @@ export class ValueReader {
   }
 
   /** @throws StorageError `corrupt` when the file is missing, too short or unreadable */
-  readSync({ file, offset, length }: Place): Buffer {
+  readSync({ file, offset, length }: ValuePosition): Buffer {
     const { fd } = this.#opened(file);
     const bytes = Buffer.allocUnsafeSlow(length);
     try {
@@ -120,7 +120,7 @@ export class ValueReader {
   }
 
   /** Reads in the background. The caller pins the value files. @throws as {@link readSync} */
-  async read({ file, offset, length }: Place): Promise<Buffer> {
+  async read({ file, offset, length }: ValuePosition): Promise<Buffer> {
     const opened = this.#opened(file);
     const bytes = Buffer.allocUnsafeSlow(length);
     opened.reads++;

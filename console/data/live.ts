@@ -72,9 +72,9 @@ export async function readList<T>(get: Get, { path, member, query, from, limit =
   const list = { items: [] as T[], rest: from ?? startAt() };
   for (let page = 0; page < pagesMax && list.items.length < limit; page++) {
     const asked = list.rest.map((place) => get<Record<string, unknown>>(path, { ...filter, ...place }));
-    const answers = await Promise.all(asked);
-    list.items.push(...answers.flatMap((answer) => answer[member] as T[]));
-    const next = list.rest.map(({ prefix }, n) => ({ prefix, cursor: answers[n]?.["Cursor"] as string }));
+    const responses = await Promise.all(asked);
+    list.items.push(...responses.flatMap((response) => response[member] as T[]));
+    const next = list.rest.map(({ prefix }, n) => ({ prefix, cursor: responses[n]?.["Cursor"] as string }));
     list.rest = next.filter(({ cursor }) => cursor);
     if (list.items.length < limit) get.restMs += list.rest.length * scanRestMs;
   }

@@ -1,6 +1,6 @@
 /** The address of a view: `#/view/name?query`. */
 import { splitId } from "../../protocol/frozen/names.js";
-import { isProcessName } from "../../protocol/names.js";
+import { isWorkflowName } from "../../protocol/names.js";
 import { cell } from "./cell.js";
 
 function current() {
@@ -15,9 +15,9 @@ addEventListener("hashchange", () => route.set(current()));
 
 export const runUrl = (id: string) => `#/run/${encodeURIComponent(id)}`;
 export const stateUrl = (id: string) => `#/process/${encodeURIComponent(id)}`;
-export const looksLikeRun = (id: string) => isProcessName(/^(.*?)\/./s.exec(splitId(id).id)?.[1] ?? "");
+export const looksLikeRun = (id: string) => isWorkflowName(/^(.*?)\/./s.exec(splitId(id).id)?.[1] ?? "");
 /** Many answers have only the ID of a state. If that only looks like a run, the page of the run leads on to the state. */
-export const processUrl = (id: string) => (looksLikeRun(id) ? runUrl(id) : stateUrl(id));
+export const runOrStateUrl = (id: string) => (looksLikeRun(id) ? runUrl(id) : stateUrl(id));
 export const channelUrl = (chan: string) => `#/channel/${encodeURIComponent(chan)}`;
 export const runsUrl = (query: Record<string, string>) => `#/runs?${new URLSearchParams(query)}`;
 export const searchUrl = (view: string, text: string) => `#/${view}?q=${encodeURIComponent(text)}`;

@@ -13,12 +13,12 @@ import { pace, useLive, type Get } from "./live.js";
 import { readOnce } from "./session.js";
 
 /** A page of a timeline. It is reached from one end through `cursors`. */
-export type Place = { readonly order: "newest" | "oldest"; readonly cursors: readonly string[] };
-export const theEnd: Place = { order: "newest", cursors: [] };
+export type TimelinePosition = { readonly order: "newest" | "oldest"; readonly cursors: readonly string[] };
+export const theEnd: TimelinePosition = { order: "newest", cursors: [] };
 
 export interface Followed {
   readonly run: RunOut;
-  readonly place: Place;
+  readonly place: TimelinePosition;
   /** By ID. A timeline that cannot be read hides nothing else. */
   readonly timelines: ReadonlyMap<string, TimelineOut | SlctError>;
 }
@@ -32,7 +32,7 @@ export const hasEnded = ({ Status }: RunSummaryOut) => isEnd(Status);
 export const recordsOf = (timeline: TimelineOut | SlctError | undefined) =>
   timeline && "Records" in timeline ? timeline.Records : [];
 
-export function useRun(id: string, place: Place, unfolded: readonly string[]) {
+export function useRun(id: string, place: TimelinePosition, unfolded: readonly string[]) {
   async function load(get: Get, last?: Followed): Promise<Followed> {
     const mayChange = (child: string) => !recordsOf(last?.timelines.get(child)).some(({ Kind }) => Kind === "end");
     const { Status, Limit } = last?.run ?? {};
@@ -53,7 +53,7 @@ export function useRun(id: string, place: Place, unfolded: readonly string[]) {
   return useLive(load, pace.following, place, unfolded);
 }
 
-const queryOf = ({ order, cursors }: Place) => ({ order, cursor: cursors.at(-1), limit: recordsMax.run });
+const queryOf = ({ order, cursors }: TimelinePosition) => ({ order, cursor: cursors.at(-1), limit: recordsMax.run });
 const childQuery = { ...queryOf(theEnd), limit: recordsMax.child };
 
 function refusal(error: SlctError): SlctError {
@@ -62,7 +62,7 @@ function refusal(error: SlctError): SlctError {
 }
 
 /** A record with its whole value. Pages of whole values are shorter, so it may come on a later one. */
-export async function readWhole(id: string, place: Place, op: string): Promise<RecordOut> {
+export async function readWhole(id: string, place: TimelinePosition, op: string): Promise<RecordOut> {
   let query = { ...queryOf(place), values: "full" };
   for (let seen = 0; seen < 2 * recordsMax.run;) {
     const { Records, Cursor } = await readOnce<TimelineOut>(`${runPath(id)}/timeline`, query);

@@ -3,12 +3,12 @@ import { Graph, layout, type EdgeLabel, type GraphLabel, type NodeLabel } from "
 import { useId, useMemo } from "preact/hooks";
 import type { LinkOut } from "../../protocol/inspection.js";
 import { cell } from "../data/cell.js";
-import { channelUrl, processUrl } from "../data/route.js";
+import { channelUrl, runOrStateUrl } from "../data/route.js";
 
 export type Box = { readonly text: string; readonly look?: "chan" | "nobody" | "many"; readonly url?: string };
-export const processBox = (id: string): Box => ({ text: id, url: processUrl(id) });
+export const stateBox = (id: string): Box => ({ text: id, url: runOrStateUrl(id) });
 export const channelBox = (chan: string): Box => ({ text: chan, look: "chan", url: channelUrl(chan) });
-export const chainOf = ({ ID, Chan, For }: LinkOut) => [processBox(ID), channelBox(Chan), processBox(For)];
+export const chainOf = ({ ID, Chan, For }: LinkOut) => [stateBox(ID), channelBox(Chan), stateBox(For)];
 
 export const BoxLink = ({ text, look = "", url }: Omit<Box, "look"> & { look?: string }) => (
   <a class={`name ${look}`} {...(url && { href: url })} title={text}>

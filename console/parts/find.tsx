@@ -2,8 +2,8 @@
 import { useState } from "preact/hooks";
 import type { ChannelOut, StateOut } from "../../protocol/responses.js";
 import { pace, readList, startAt, useLive, type Get } from "../data/live.js";
-import { channelUrl, processUrl, searchUrl } from "../data/route.js";
-import { Channel, Process } from "./names.js";
+import { channelUrl, runOrStateUrl, searchUrl } from "../data/route.js";
+import { Channel, StateLink } from "./names.js";
 
 async function lookUp(get: Get, text: string) {
   const range = { from: startAt(text), limit: 5 };
@@ -18,7 +18,7 @@ export function Find() {
   const { ids = [], chans = [] } = data?.text === text ? data : {};
   function open(event: Event) {
     event.preventDefault();
-    location.assign(ids.map(processUrl)[0] ?? chans.map(channelUrl)[0] ?? searchUrl("runs", text));
+    location.assign(ids.map(runOrStateUrl)[0] ?? chans.map(channelUrl)[0] ?? searchUrl("runs", text));
     setText("");
   }
   return (
@@ -31,7 +31,7 @@ export function Find() {
         onInput={(event) => setText(event.currentTarget.value)}
       />
       <div class="found box" onClick={() => setText("")}>
-        {[ids.map((id) => <Process id={id} />), chans.map((name) => <Channel name={name} />)]}
+        {[ids.map((id) => <StateLink id={id} />), chans.map((name) => <Channel name={name} />)]}
       </div>
     </form>
   );

@@ -2,11 +2,11 @@
 import type { ComponentChild } from "preact";
 import type { Status } from "../../protocol/responses.js";
 import type { PartyOut } from "../../protocol/inspection.js";
-import { channelUrl, processUrl } from "../data/route.js";
+import { channelUrl, runOrStateUrl } from "../data/route.js";
 import { Icon } from "./icon.js";
 
-export const Process = ({ id, status, to }: { id: string; status?: Status | undefined; to?: string }) => (
-  <a class="name" href={to ?? processUrl(id)} title={id}>
+export const StateLink = ({ id, status, to }: { id: string; status?: Status | undefined; to?: string }) => (
+  <a class="name" href={to ?? runOrStateUrl(id)} title={id}>
     {status && <Icon of={status} spoken />}
     {id}
   </a>
@@ -24,7 +24,7 @@ export function Channel({ name }: { name: string | number | null | undefined }) 
 export const partyText = ({ ID, Kind }: PartyOut) => ID ?? (Kind === "request" ? "a request" : "a hidden state");
 
 export const Party = ({ who }: { who: PartyOut }) =>
-  who.ID ? <Process id={who.ID} status={who.Status} /> : <span class="name soft">{partyText(who)}</span>;
+  who.ID ? <StateLink id={who.ID} status={who.Status} /> : <span class="name soft">{partyText(who)}</span>;
 
 export const Nobody = ({ text }: { text: string }) => <span class="name nobody">{text}</span>;
 

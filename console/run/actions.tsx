@@ -4,7 +4,7 @@ import { requestNameIn } from "../../protocol/names.js";
 import { runPath } from "../../protocol/paths.js";
 import type { AnsweredOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { inboxesOf } from "../../runs/views/waiting.js";
-import { unless } from "../../sdk/values/errors.js";
+import { ignoring } from "../../sdk/values/errors.js";
 import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
@@ -37,7 +37,7 @@ export const markedActions: Record<string, Action<RunSummaryOut>> = {
     preview: (run) => previewOf(run, "retry"),
     fits: mayRetry,
     // The retry of a parent may have retried this run already.
-    run: ({ ID }) => post(`${runPath(ID)}/retry`, {}).catch(unless("not_failed")),
+    run: ({ ID }) => post(`${runPath(ID)}/retry`, {}).catch(ignoring("not_failed")),
   },
   Resume: {
     ...resume,

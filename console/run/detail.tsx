@@ -12,11 +12,11 @@ import { caseText } from "../../runs/views/waiting.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl } from "../data/route.js";
-import { readWhole, type Place } from "../data/run.js";
+import { readWhole, type TimelinePosition } from "../data/run.js";
 import { Tree } from "../parts/code.js";
 import { showError } from "../parts/dialog.js";
 import { Icon } from "../parts/icon.js";
-import { Party, Process } from "../parts/names.js";
+import { Party, StateLink } from "../parts/names.js";
 import { Button, Facts, Link } from "../parts/page.js";
 import { problemLabels } from "../parts/problems.js";
 import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/time.js";
@@ -26,7 +26,7 @@ import { Trace } from "./trace.js";
 import { kindText, nameOf } from "./words.js";
 
 /** `of` is the run that has the record: `run` itself, or an unfolded child. */
-type Props = { run: RunOut; of: string; place: Place; record: RecordOut };
+type Props = { run: RunOut; of: string; place: TimelinePosition; record: RecordOut };
 
 const historyMax = 100;
 const errorDetailsMax = 500;
@@ -87,8 +87,8 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
     Iteration,
     Items: record.Items && itemsText(record.Items),
     Worker,
-    Run: Child && <Process id={Child} />,
-    From: From === undefined ? sender && <Party who={sender} /> : From.includes("/") ? <Process id={From} /> : From,
+    Run: Child && <StateLink id={Child} />,
+    From: From === undefined ? sender && <Party who={sender} /> : From.includes("/") ? <StateLink id={From} /> : From,
     Sent: SentAt && <Moment at={SentAt} />,
   };
   return <Facts of={facts} />;

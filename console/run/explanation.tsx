@@ -8,10 +8,10 @@ import { withStuckAsProblem, type RunOut, type RunsOut } from "../../protocol/ru
 import type { Blocker } from "../../runs/views/situation.js";
 import { findBlockers } from "../../sdk/client/blockers.js";
 import { pace, useLive, type Get } from "../data/live.js";
-import { processUrl, runsUrl, runUrl } from "../data/route.js";
+import { runOrStateUrl, runsUrl, runUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { askToReceive, askToSend } from "../parts/actions.js";
-import { Channel, Nobody, Party, Process, WaitLine } from "../parts/names.js";
+import { Channel, Nobody, Party, StateLink, WaitLine } from "../parts/names.js";
 import { Button, Link } from "../parts/page.js";
 import { Age, Countdown, moment, timeSpan } from "../parts/time.js";
 import { askToTell } from "./actions.js";
@@ -58,7 +58,7 @@ export function Explained({ id, run, explanation }: { id: string; run?: RunOut; 
         {blockers.map((blocker) => (
           <div class="blocker">
             <p class={blocker.hasProblem ? "bad" : ""}>
-              <Process id={blocker.id} to={runUrl(blocker.id)} />
+              <StateLink id={blocker.id} to={runUrl(blocker.id)} />
               {words(blocker.predicate)}
             </p>
             <Trace lines={blocker.trace} />
@@ -96,7 +96,7 @@ function drawn(control: Control, run: RunOut | undefined): ComponentChild {
     case "receive":
       return <Button text={text} run={() => askToReceive(control.chan)} />;
     case "open":
-      return <Link text={text} to={processUrl(control.id)} look="button" />;
+      return <Link text={text} to={runOrStateUrl(control.id)} look="button" />;
     case "retrying":
       return <Link text={text} to={runsUrl({ type: control.type, status: "retrying" })} look="button" />;
     case "workers":
@@ -112,5 +112,5 @@ export function waitLine(why: WhyOut, { Op, Chan, Partners }: WaitOut): Componen
   const others = Partners[0]
     ? [evidence[Partners[0].Because], Partners.slice(0, partnersMax).map((who) => <Party who={who} />)]
     : [served, <Nobody text={`nobody ${period}`} />];
-  return <WaitLine parts={[<Process id={why.ID} status={why.Status} />, does, <Channel name={Chan} />, ...others]} />;
+  return <WaitLine parts={[<StateLink id={why.ID} status={why.Status} />, does, <Channel name={Chan} />, ...others]} />;
 }

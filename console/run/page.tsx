@@ -1,13 +1,13 @@
 /** The page of one run. */
 import { useEffect, useState } from "preact/hooks";
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import { runPath, statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/responses.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl, runUrl, stateUrl } from "../data/route.js";
 import { theEnd, unfoldedMax, useRun } from "../data/run.js";
-import { Process } from "../parts/names.js";
+import { StateLink } from "../parts/names.js";
 import { Head, Link, Progress } from "../parts/page.js";
 import { RunStatus } from "../parts/status.js";
 import { Lasted, Moment } from "../parts/time.js";
@@ -45,7 +45,7 @@ export function RunView({ name }: { name: string }) {
 /** A plain state may have an ID like that of a run. */
 function NoRun({ id }: { id: string }) {
   const { data } = useLive((get) => get<StateOut>(statePath(id)), pace.steady);
-  const isPlain = data !== undefined && !isProcessData(data.Data);
+  const isPlain = data !== undefined && !isRunData(data.Data);
   useEffect(() => void (isPlain && location.replace(stateUrl(id))), [isPlain]);
   return <Head title={id} text="No run has this ID. It has not begun, or was deleted." />;
 }
@@ -70,7 +70,7 @@ function Parents({ parent }: { parent: string | undefined }) {
     <small class="crumbs" role="navigation" aria-label="Parents">
       <Link text="Runs" to="#/runs" />
       {data.map((id) => (
-        <Process id={id} />
+        <StateLink id={id} />
       ))}
     </small>
   );

@@ -7,7 +7,7 @@ import type { LimitWaitOut, RunOut } from "../../protocol/runs.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl } from "../data/route.js";
 import { chainOf, Diagram } from "../parts/diagram.js";
-import { Channel, Party, Process, WaitLine } from "../parts/names.js";
+import { Channel, Party, StateLink, WaitLine } from "../parts/names.js";
 import { Link, Section } from "../parts/page.js";
 import { Age, number } from "../parts/time.js";
 import { Explained, useBlockers, waitLine } from "./explanation.js";
@@ -51,7 +51,7 @@ function Holders({ limit: { Holders: runs = [], InUse } }: { limit: LimitWaitOut
   if (!runs[0]) return null;
   return (
     <WaitLine
-      parts={[InUse === runs.length ? "held by" : "holders include", runs.map(({ ID }) => <Process id={ID} />)]}
+      parts={[InUse === runs.length ? "held by" : "holders include", runs.map(({ ID }) => <StateLink id={ID} />)]}
     />
   );
 }

@@ -5,7 +5,7 @@ import type { RunOut, TimelineOut } from "../../protocol/runs.js";
 import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../runs/views/time-spent.js";
 import type { SlctError } from "../../sdk/client.js";
 import { route, setQuery } from "../data/route.js";
-import { theEnd, type Followed, type Place } from "../data/run.js";
+import { theEnd, type Followed, type TimelinePosition } from "../data/run.js";
 import { Values } from "../parts/code.js";
 import { Button, Section } from "../parts/page.js";
 import { Table, type Columns } from "../parts/table.js";
@@ -14,7 +14,7 @@ import { rowsOf, type Part, type Row } from "../timeline/rows.js";
 import { Detail } from "./detail.js";
 import { Waterfall } from "./waterfall.js";
 
-type Props = Followed & { go: (place: Place) => void; fold: (child: string) => void };
+type Props = Followed & { go: (place: TimelinePosition) => void; fold: (child: string) => void };
 
 const gaps = {
   times: "A worker of an earlier release has recorded this run, so some times are missing.",
@@ -104,11 +104,11 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
 }
 
 /** A cursor leads only away from the end at which the reading began. The way back is the list of cursors. */
-function pager({ order, cursors }: Place, next: string | null, go: Props["go"]) {
+function pager({ order, cursors }: TimelinePosition, next: string | null, go: Props["go"]) {
   const onward = next === null ? undefined : { order, cursors: [...cursors, next] };
   const back = cursors.length === 0 ? undefined : { order, cursors: cursors.slice(0, -1) };
   const [earlier, later] = order === "newest" ? [onward, back] : [back, onward];
-  const start: Place = { order: "oldest", cursors: [] };
+  const start: TimelinePosition = { order: "oldest", cursors: [] };
   const places = { Beginning: earlier && start, Earlier: earlier, Later: later, End: later && theEnd };
   return Object.entries(places).map(
     ([text, to]) => to && <Button key={text} text={text} look="quiet" run={() => go(to)} />,

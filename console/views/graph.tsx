@@ -3,8 +3,8 @@ import type { FindingOut, GroupOut } from "../../protocol/inspection.js";
 import { pace, readList, useLive } from "../data/live.js";
 import { searchUrl } from "../data/route.js";
 import { isAboutWait, useSummary } from "../data/summary.js";
-import { BoxLink, chainOf, channelBox, Diagram, processBox, type Box } from "../parts/diagram.js";
-import { Channel, Party, partyText, Process } from "../parts/names.js";
+import { BoxLink, chainOf, channelBox, Diagram, stateBox, type Box } from "../parts/diagram.js";
+import { Channel, Party, partyText, StateLink } from "../parts/names.js";
 import { Head, Progress, Section } from "../parts/page.js";
 import { brief, Coverage } from "../parts/status.js";
 import { Table, type Columns } from "../parts/table.js";
@@ -44,9 +44,9 @@ export function WhoWaits() {
 
 function part(finding: FindingOut) {
   const { Kind, Members, Chan = "", Links, Since } = finding;
-  const waiters = Members.slice(0, Kind === "full" ? 2 : 1).map((id) => [processBox(id), channelBox(Chan)]);
+  const waiters = Members.slice(0, Kind === "full" ? 2 : 1).map((id) => [stateBox(id), channelBox(Chan)]);
   const end: Box[] = [channelBox(Chan), { text: Kind === "full" ? "nobody takes" : "nobody known", look: "nobody" }];
-  const names = Members.slice(0, Links ? undefined : namesMax).map((id, n) => [n > 0 && ", ", <Process id={id} />]);
+  const names = Members.slice(0, Links ? undefined : namesMax).map((id, n) => [n > 0 && ", ", <StateLink id={id} />]);
   return (
     <div class="part stuck">
       <div class="finding">
@@ -71,7 +71,7 @@ function addUp(parts: GroupOut[]): GroupOut[] {
 const groupBox = (view: string, text: string): Box => ({ text, url: searchUrl(view, text.replace(/\*.*/s, "")) });
 
 function chainOfGroup({ States, Chans, Partners }: GroupOut): Box[] {
-  const partner = Partners.slice(0, 1).map((who) => (who.ID ? processBox(who.ID) : { text: partyText(who) }));
+  const partner = Partners.slice(0, 1).map((who) => (who.ID ? stateBox(who.ID) : { text: partyText(who) }));
   return [
     { ...groupBox("processes", States), look: "many" },
     { ...groupBox("channels", Chans), look: "chan" },

@@ -4,12 +4,12 @@ import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
 import { backupText } from "../../protocol/backup.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
-import { channelUrl, looksLikeRun, processUrl, runsUrl } from "../data/route.js";
+import { channelUrl, looksLikeRun, runOrStateUrl, runsUrl } from "../data/route.js";
 import { mayWrite, rights } from "../data/session.js";
 import { readCounts, readRunCounts, runFilters, useSummary } from "../data/summary.js";
 import { Bars } from "../parts/bars.js";
 import { Icon } from "../parts/icon.js";
-import { Channel, Nobody, Process, WaitLine } from "../parts/names.js";
+import { Channel, Nobody, StateLink, WaitLine } from "../parts/names.js";
 import { Head, Link, Progress, Section } from "../parts/page.js";
 import { Coverage, glyphOf, Strip } from "../parts/status.js";
 import { Table, type Columns } from "../parts/table.js";
@@ -101,7 +101,7 @@ const nodeColumns: Columns<NodeOut> = {
 };
 
 function finding(one: FindingOut) {
-  const { text, line, url = processUrl(one.Members[0] ?? "") } = explain(one);
+  const { text, line, url = runOrStateUrl(one.Members[0] ?? "") } = explain(one);
   return (
     <div class="finding row">
       <div class="grow">
@@ -120,20 +120,20 @@ function finding(one: FindingOut) {
 }
 
 function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
-  const names = Members.map((id) => <Process id={id} />);
+  const names = Members.map((id) => <StateLink id={id} />);
   const some = [names.slice(0, namesMax), names.length > namesMax && <small>and more</small>];
-  const processes = (one: string, many: string) =>
+  const workflows = (one: string, many: string) =>
     names.length === 1
       ? `${Members[0]} ${one}`
       : `${number(names.length)} ${Members.every(looksLikeRun) ? "runs" : "states"} ${many}`;
   switch (Kind) {
     case "circle": {
       const line = [...names.flatMap((name) => [name, "waits for"]), names[0]];
-      return { text: processes("waits for itself.", "wait for each other."), line };
+      return { text: workflows("waits for itself.", "wait for each other."), line };
     }
     case "orphan": {
       const line = [names[0], "waits at", <Channel name={Chan} />, "served by", <Nobody text="nobody known" />];
-      return { text: `${processes("waits", "wait")}, and nobody is on the other side.`, line };
+      return { text: `${workflows("waits", "wait")}, and nobody is on the other side.`, line };
     }
     case "full": {
       const line = [some, names[0] && "sending to", <Channel name={Chan} />];
@@ -141,21 +141,21 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
     }
     case "failed":
       return {
-        text: Problem ? `${processes("is", "are")} paused.` : `${processes("has", "have")} failed.`,
+        text: Problem ? `${workflows("is", "are")} paused.` : `${workflows("has", "have")} failed.`,
         line: some,
       };
     case "undelivered":
       return { text: "Signals wait for a run that does not exist.", line: some };
     case "owed":
-      return { text: `${processes("has", "have")} a failed compensation.`, line: some };
+      return { text: `${workflows("has", "have")} a failed compensation.`, line: some };
     case "code_changed":
     case "given_back":
     case "stuck":
-      return { text: `${processes("does", "do")} not go on.`, line: some };
+      return { text: `${workflows("does", "do")} not go on.`, line: some };
     case "too_large":
-      return { text: `${processes("is", "are")} paused.`, line: some };
+      return { text: `${workflows("is", "are")} paused.`, line: some };
     case "retrying":
-      return { text: `${processes("is", "are")} retrying.`, line: some };
+      return { text: `${workflows("is", "are")} retrying.`, line: some };
     case "no_worker":
     case "no_version":
       return { text: "Runs wait for a worker.", line: some };

@@ -7,7 +7,7 @@ import { route, runsUrl, runUrl, setQuery, urlWith } from "../data/route.js";
 import { rights } from "../data/session.js";
 import { isIndexed, readRunCounts, runFilters, useFinding, useSummary, type RunFilter } from "../data/summary.js";
 import { useMarks } from "../parts/buttons.js";
-import { Process } from "../parts/names.js";
+import { StateLink } from "../parts/names.js";
 import { Button, Head, Link } from "../parts/page.js";
 import { brief, RunStatus, Strip } from "../parts/status.js";
 import { Filter, List, noMatch, type Columns } from "../parts/table.js";
@@ -49,7 +49,7 @@ export function Runs() {
   const counted = useLive((get) => readRunCounts(get, filter), pace.steady, filter);
   const counts = counted.error?.status ? undefined : counted.data;
   const { mark, bar } = useMarks(markedActions, "run");
-  const Run = (run: RunSummaryOut) => [mark(run), <Process id={run.ID} to={runUrl(run.ID)} />];
+  const Run = (run: RunSummaryOut) => [mark(run), <StateLink id={run.ID} to={runUrl(run.ID)} />];
   const { needs } = useSummary();
   const needsText = count(needs, "thing needs you", "things need you");
   const isFiltered = status !== "" || Object.values(query).some(Boolean);

@@ -1,5 +1,5 @@
 /** One state as the node stores it: why it waits, its selects, its history and its values. */
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import { statePath } from "../../protocol/paths.js";
 import type { SelectOut, StateOut } from "../../protocol/responses.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
@@ -17,7 +17,7 @@ import { count, Countdown, moment, number } from "../parts/time.js";
 import { History } from "./history.js";
 import { Why } from "./why.js";
 
-export function ProcessView({ name }: { name: string }) {
+export function StateView({ name }: { name: string }) {
   const live = useLive((get) => get<StateOut>(statePath(name)), pace.quick);
   const { data: state, error } = live;
   if (error?.code === "not_found")
@@ -25,7 +25,7 @@ export function ProcessView({ name }: { name: string }) {
   return (
     <>
       <Head title={[state && <Icon of={state.Status} spoken />, name]}>
-        {isProcessData(state?.Data) && <Link text="Open the run" to={runUrl(name)} look="button" />}
+        {isRunData(state?.Data) && <Link text="Open the run" to={runUrl(name)} look="button" />}
         {state && <Buttons actions={stateActions} item={state} />}
       </Head>
       <Progress of={live} />
@@ -87,6 +87,6 @@ function facts({ Status, Version, Priority, Callback, Labels = {}, CreatedAt, Up
 
 function values({ Vars: Variables, LastDetails, Data }: StateOut) {
   // The data of a run has the seed of its secret IDs, so it is folded.
-  const data: unknown = isProcessData(Data) ? { stored: Data } : (Data ?? undefined);
+  const data: unknown = isRunData(Data) ? { stored: Data } : (Data ?? undefined);
   return <Values of={{ Variables, "Last heartbeat": LastDetails, Data: data }} />;
 }

@@ -8,7 +8,7 @@ import { readCounts, statuses, useFinding } from "../data/summary.js";
 import { stateActions } from "../parts/actions.js";
 import { useMarks } from "../parts/buttons.js";
 import { caseCode } from "../parts/code.js";
-import { Process } from "../parts/names.js";
+import { StateLink } from "../parts/names.js";
 import { Head } from "../parts/page.js";
 import { brief, Strip } from "../parts/status.js";
 import { Filter, List, noMatch, type Columns } from "../parts/table.js";
@@ -22,7 +22,7 @@ function filterOf(text: string): { prefix?: string; label?: string; chan?: strin
   return text.includes("=") ? { label: text } : { prefix: text };
 }
 
-export function Processes() {
+export function States() {
   const { q = "", status = q ? "" : "waiting" } = route.use().query;
   const filter = filterOf(q);
   const order = filter.prefix || filter.chan ? "id" : ["", "done", "failed"].includes(status) ? "newest" : "oldest";
@@ -34,7 +34,7 @@ export function Processes() {
   const { mark, bar } = useMarks(stateActions, "state");
   const name = (state: StateOut) => [
     mark(state),
-    <Process id={state.ID} status={state.Status} to={stateUrl(state.ID)} />,
+    <StateLink id={state.ID} status={state.Status} to={stateUrl(state.ID)} />,
   ];
   return (
     <>

@@ -9,7 +9,7 @@ import { pace, readList, startAt, useLive } from "../data/live.js";
 import { inNamespace, mayWrite, scopes } from "../data/session.js";
 import { Bars } from "../parts/bars.js";
 import { report } from "../parts/dialog.js";
-import { Process } from "../parts/names.js";
+import { StateLink } from "../parts/names.js";
 import { Button, Head, Link, Section } from "../parts/page.js";
 import { List, type Columns } from "../parts/table.js";
 import { Countdown, hourMs, moment, number } from "../parts/time.js";
@@ -27,7 +27,7 @@ const reasons = {
 /** The timer of a schedule belongs to a message, whose key begins with the name of the schedule. */
 function timerName({ ID }: TimerOut) {
   const [type, key = ""] = splitId(ID).id.split("/");
-  if (type !== messageName(scheduleName)) return <Process id={ID} />;
+  if (type !== messageName(scheduleName)) return <StateLink id={ID} />;
   return <Link text={`schedule ${key.replace(/%2[5F]/g, decodeURIComponent)}`} to="#/timers" look="name" />;
 }
 
@@ -50,12 +50,12 @@ function leftOut(how: string, count: unknown, last: unknown) {
 }
 
 const scheduleColumns: Columns<StateOut> = {
-  Schedule: ({ ID }) => <Process id={ID} />,
-  Starts: ({ Vars: { process, times, skippedRuns, lastSkipped, missedRuns, lastMissed } = {} }) => {
+  Schedule: ({ ID }) => <StateLink id={ID} />,
+  Starts: ({ Vars: { process: workflow, times, skippedRuns, lastSkipped, missedRuns, lastMissed } = {} }) => {
     if (times === undefined) return "nothing: it was removed";
     const { cron, every, timeZone = "UTC" } = (times ?? {}) as Timetable;
     const when = cron ? `at ${excerpt(cron)} in ${excerpt(timeZone)}` : `every ${excerpt(every)}`;
-    const plan = `${excerpt(process)} ${when}`.replaceAll('"', "");
+    const plan = `${excerpt(workflow)} ${when}`.replaceAll('"', "");
     return [plan, leftOut("skipped", skippedRuns, lastSkipped), leftOut("missed", missedRuns, lastMissed)];
   },
   In: ({ Vars: { next, paused } = {} }) =>

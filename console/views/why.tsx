@@ -1,7 +1,7 @@
 /** The top of a state's page: why it does not go on, and what helps. */
 import type { StateOut } from "../../protocol/responses.js";
 import { explain } from "../../runs/views/explanation.js";
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import type { WhyOut } from "../../protocol/inspection.js";
 import { runOf } from "../../runs/format/run.js";
 import { awaitedText } from "../../runs/views/waiting.js";
@@ -11,7 +11,7 @@ import { Explained, useBlockers, waitLine } from "../run/explanation.js";
 const waitsMax = 4;
 
 export function Why({ state, why }: { state: StateOut; why: WhyOut }) {
-  const names = isProcessData(state.Data) ? runOf(state.Data)?.names : undefined;
+  const names = isRunData(state.Data) ? runOf(state.Data)?.names : undefined;
   const explanation = explain({ why, names, blockers: useBlockers(why) });
   const finding = useFinding(({ Kind, Members }) => Kind !== "failed" && Members.includes(why.ID));
   const isStuck = explanation.isStuck || (why.Status === "waiting" && finding !== undefined);

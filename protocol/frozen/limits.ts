@@ -101,7 +101,7 @@ export function readQueueChannel(chan: unknown): { readonly gate: string; readon
 }
 
 /** The channel that the gate closes with the `Answer` for a ticket. */
-export function answerChannel(pass: string): string {
+export function gateReplyChannel(pass: string): string {
   return `${pass}/answer`;
 }
 

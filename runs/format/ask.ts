@@ -4,14 +4,14 @@
  * The channel of a request has no buffer, so a request that the run has not taken in time never has an effect. The run answers by
  * closing a channel that the request names.
  */
-import { answerChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
+import { replyChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
 import type { CaseBody } from "../../protocol/requests.js";
-import type { Letter, Stored, WrittenError } from "./run.js";
+import type { StoredSignal, Stored, WrittenError } from "./run.js";
 
 /** How long a caller waits by default. */
 export const askWaitMs = 10_000;
 
-export interface Question extends Letter {
+export interface Question extends StoredSignal {
   /** The last part of the name of the channel for the answer: 32 hex digits. */
   readonly reply: string;
 }
@@ -23,7 +23,7 @@ export interface Rejection {
   readonly error: WrittenError;
 }
 
-export type Answer = Stored | Rejection;
+export type AskReply = Stored | Rejection;
 
 /** Undefined if somebody has sent another value to the channel of a request. */
 export function replyKeyIn(sent: unknown): string | undefined {
@@ -32,11 +32,11 @@ export function replyKeyIn(sent: unknown): string | undefined {
 }
 
 /** The channel for the answer, if this case sends a request. */
-export function answerChannelFor({ Chan, Data }: CaseBody): string | undefined {
+export function replyChannelFor({ Chan, Data }: CaseBody): string | undefined {
   const reply = replyKeyIn(Data);
   if (reply === undefined || requestNameIn(Chan) === undefined) return undefined;
   const to = ownerOf(String(Chan));
-  return to === undefined ? undefined : answerChannel(to, reply);
+  return to === undefined ? undefined : replyChannel(to, reply);
 }
 
 export function rejection(why: Rejection["why"], message: string, code: string = why): Rejection {
@@ -44,10 +44,10 @@ export function rejection(why: Rejection["why"], message: string, code: string =
 }
 
 /** @param closedWith anybody can close a channel, so this may be any value */
-export function answerIn(closedWith: unknown): Answer {
+export function replyIn(closedWith: unknown): AskReply {
   const isObject = typeof closedWith === "object" && closedWith !== null;
   if (isObject && ("value" in closedWith || ("why" in closedWith && "error" in closedWith)))
-    return closedWith as Answer;
+    return closedWith as AskReply;
   return rejection("unanswered", "The channel for the answer was closed without an answer.");
 }
 

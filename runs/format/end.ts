@@ -14,13 +14,13 @@ export interface End {
   readonly forRetry?: DoneData["run"] | undefined;
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
-  readonly undone?: boolean;
+  readonly compensated?: boolean;
   readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "promises">;
 }
 
 export function endOf(
   run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
-  { status, result, forRetry, forTimeline, owed, undone, values }: End,
+  { status, result, forRetry, forTimeline, owed, compensated, values }: End,
 ): DoneData {
   const ended: Omit<DoneData, "slct"> = {
     process: run.process,
@@ -31,7 +31,7 @@ export function endOf(
     ...((status === "cancelled" || status === "terminated") && { end: status }),
     ...(forRetry && { run: forRetry }),
     ...(forTimeline && { ran: forTimeline }),
-    ...(undone && { undone }),
+    ...(compensated && { undone: compensated }),
     ...values,
     ...(owed !== undefined && { owed }),
   };

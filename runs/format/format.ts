@@ -21,7 +21,7 @@ import type { Json } from "../../protocol/responses.js";
 import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.js";
 import { parseLabel, stepNameIn, caseOps } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
-import type { ProcessData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
+import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
@@ -79,13 +79,13 @@ export function withFacts<Data extends Format>(data: Data, changed: Facts): Data
 /** Every release can read the result of a run that has ended. */
 export const endedFormat: Pick<DoneData, "slct"> = { slct: 1 };
 
-export function isProcessData(data: unknown): data is ProcessData {
+export function isRunData(data: unknown): data is RunData {
   if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;
   return typeof data.slct === "number" && data.slct in layouts;
 }
 
 export function isDoneData(data: unknown): data is DoneData {
-  return isProcessData(data) && "result" in data;
+  return isRunData(data) && "result" in data;
 }
 
 // ---------------------------------------------------------------------------------------------------------------- runs
@@ -122,7 +122,7 @@ export function writeRun({ journal, ...data }: RunningData): StoredData {
 
 /** Marks the data of a run so that workers of 0.3.0 leave it to others. Anything else stays as it is. */
 export function forNewWorkers<T>(stored: T): T {
-  if (!isProcessData(stored)) return stored;
+  if (!isRunData(stored)) return stored;
   const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: data.minRelease ?? "0.4" });
   if (!isDoneData(stored)) return withFacts(marked(stored), { minRelease: stored.minRelease ?? "0.4" });
   return stored.run ? { ...stored, run: marked(stored.run) } : stored;

@@ -20,7 +20,7 @@ export type OwedMark = JournalEntry & {
 };
 
 /** In the message of the run, this stands before the error of each failed compensation. */
-export const undoingText = "; undoing it: ";
+export const compensatingText = "; undoing it: ";
 
 export function owedMark(slot: number): string {
   return `${marks.undo}.${slot}`;
@@ -49,7 +49,7 @@ export function retriedRun(done: DoneData): DoneData["run"] {
 
 /** Workers up to 0.3 wrote no marks. Only the message of the run tells that a compensation has failed. */
 function mayOweUnmarked(done: DoneData): boolean {
-  return done.owed === undefined && errorIn(done).message.includes(undoingText);
+  return done.owed === undefined && errorIn(done).message.includes(compensatingText);
 }
 
 function errorIn({ result }: DoneData): WrittenError {
@@ -58,13 +58,16 @@ function errorIn({ result }: DoneData): WrittenError {
 
 /** The entries whose errors have probably ended a compensation. */
 function unmarkedFailures(journal: readonly JournalEntry[], error: WrittenError): readonly JournalEntry[] {
-  const failed = undoingIn(journal, error)?.filter(errorOf) ?? [];
-  const named = failed.filter((entry) => error.message.includes(undoingText + errorOf(entry)?.message));
+  const failed = compensatingIn(journal, error)?.filter(errorOf) ?? [];
+  const named = failed.filter((entry) => error.message.includes(compensatingText + errorOf(entry)?.message));
   return named.length > 0 ? named : failed;
 }
 
 /** The entries of the compensations. Undefined if there were none, or if the message of the run is that of a child. */
-function undoingIn(journal: readonly JournalEntry[], { message }: WrittenError): readonly JournalEntry[] | undefined {
+function compensatingIn(
+  journal: readonly JournalEntry[],
+  { message }: WrittenError,
+): readonly JournalEntry[] | undefined {
   const at = journal.findIndex(({ op }) => op === marks.undo);
   const isInherited = journal.slice(0, at).some((entry) => errorOf(entry)?.message === message);
   return at < 0 || isInherited ? undefined : journal.slice(at);
@@ -76,7 +79,7 @@ function undoingIn(journal: readonly JournalEntry[], { message }: WrittenError):
  */
 export function planCompensation(data: RunningData, done: DoneData): Rollback | undefined {
   const { journal, loops = {} } = data;
-  const isUnmarked = mayOweUnmarked(done) && undoingIn(journal, errorIn(done)) !== undefined;
+  const isUnmarked = mayOweUnmarked(done) && compensatingIn(journal, errorIn(done)) !== undefined;
   if (!done.owed && !isUnmarked) return undefined;
   const removed = isUnmarked ? unmarkedFailures(journal, errorIn(done)) : reopened(data).removed;
   const awaited = removed.flatMap((entry) => closedChannelOf(entry) ?? []);

@@ -8,7 +8,7 @@ import type { Json, ResultOut } from "../../protocol/responses.js";
 // ---------------------------------------------------------------------------------------------------------------- data
 
 /** `Data` of a process, before and after its end. */
-export type ProcessData = StoredData | DoneData;
+export type RunData = StoredData | DoneData;
 
 /** The version of the format. format.ts says what each one means. */
 export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
@@ -331,7 +331,7 @@ export interface JournalChange {
 }
 
 /** The run while it goes on, or what it has kept. */
-export function runOf(data: ProcessData): StoredData | undefined {
+export function runOf(data: RunData): StoredData | undefined {
   return "result" in data ? (data.run ?? data.ran) : data;
 }
 
@@ -672,7 +672,7 @@ export type ProcessHeaders = Record<string, string>;
 // ------------------------------------------------------------------------------------------------- inboxes and streams
 
 /** A message as its channel has it. */
-export interface Letter extends Omit<Stored, "none"> {
+export interface StoredSignal extends Omit<Stored, "none"> {
   readonly headers?: ProcessHeaders;
   /** The run or the token that has sent it, and when. They come first, because a list of values shows only beginnings. */
   readonly from?: string;
@@ -682,13 +682,13 @@ export interface Letter extends Omit<Stored, "none"> {
 }
 
 /** A value that was sent to the raw channel is the message itself. */
-export function letterOf(sent: Json | undefined = null): Letter {
-  const isLetter = typeof sent === "object" && sent !== null && ("value" in sent || isEnvelope(sent));
-  return isLetter ? (sent as unknown as Letter) : { value: sent };
+export function storedSignalOf(sent: Json | undefined = null): StoredSignal {
+  const isStoredSignal = typeof sent === "object" && sent !== null && ("value" in sent || isEnvelope(sent));
+  return isStoredSignal ? (sent as unknown as StoredSignal) : { value: sent };
 }
 
 /** The most unread messages of one inbox. */
-export const lettersMax = 10_000;
+export const unreadSignalsMax = 10_000;
 
 /** Values of a stream that are stored together. Without `by`, a value has the step of the one before it. */
 export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[], by?: Publisher])[];

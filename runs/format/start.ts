@@ -59,10 +59,10 @@ export function withTimeLimit(data: RunningData, timeoutMs: number, from: "start
  * The first data of a run with a message for the inbox `Chan`, a name without its namespace. The run gets it before those in
  * the channel. It has no time, because `p.now()` must not follow the clock of a sender.
  */
-export function withMessage(data: RunningData, Chan: string, letter: Json): RunningData {
+export function withMessage(data: RunningData, Chan: string, storedSignal: Json): RunningData {
   return {
     ...data,
-    received: [{ Select: "first", Case: 0, Op: caseOps.recv, Chan, Data: letter, Ok: true, At: 0, Index: 0 }],
+    received: [{ Select: "first", Case: 0, Op: caseOps.recv, Chan, Data: storedSignal, Ok: true, At: 0, Index: 0 }],
   };
 }
 

@@ -7,7 +7,7 @@ import { isEnd } from "../views/summary.js";
 import { cancel, terminate } from "./end.js";
 import { findRuns, type RunQuery } from "./list.js";
 import { resumeRun } from "./resume.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { apart, checkChange } from "./states.js";
 import { tell, type Message } from "./tell.js";
 import { retryOrTryNow } from "./try-now.js";
@@ -33,7 +33,7 @@ export interface Selection {
   readonly Now?: boolean | undefined;
   readonly DropSignals?: boolean | undefined;
   /** What `tell` sends. */
-  readonly signal?: Pick<Message, "inbox" | "letter"> | undefined;
+  readonly signal?: Pick<Message, "inbox" | "storedSignal"> | undefined;
   /** The name of the token. */
   readonly by?: string | undefined;
   readonly requestId?: string | undefined;
@@ -56,7 +56,7 @@ const refusals = ["bad_request", "encoded", "busy", "too_large", "too_many", "cl
  * The cursor has the time of the first page. Runs that were created later are left out, so that the pages end.
  * @throws `bad_request`
  */
-export async function changeRuns(service: Service, action: Action, selection: Selection): Promise<RunsChangedOut> {
+export async function changeRuns(service: StateApi, action: Action, selection: Selection): Promise<RunsChangedOut> {
   const { Type: type, Prefix: prefix, Labels = {}, Status, DryRun = false, Cursor, Limit: limit } = selection;
   checkSelection(service, action, selection);
   const [, time, cursor] = Cursor ? (/^(\d+)\.(.+)$/s.exec(Cursor) ?? []) : [];
@@ -99,7 +99,7 @@ export async function changeRuns(service: Service, action: Action, selection: Se
 }
 
 /** The data of the runs is dropped before the first one is changed. */
-function findIds(service: Service, query: RunQuery): Promise<{ runs: Found[]; cursor: string | null }> {
+function findIds(service: StateApi, query: RunQuery): Promise<{ runs: Found[]; cursor: string | null }> {
   return apart(service, async (own) => {
     const { runs, cursor } = await findRuns(own, query);
     return { runs: runs.map(({ state: { ID, CreatedAt }, status }) => ({ ID, CreatedAt, status })), cursor };
@@ -112,7 +112,7 @@ function defaultStatus(action: Action, { Now }: Selection): RunStatusFilter | un
   return action === "retry" && !Now ? "failed" : undefined;
 }
 
-function checkSelection(service: Service, action: Action, { Type, Prefix, Status, Now, From }: Selection): void {
+function checkSelection(service: StateApi, action: Action, { Type, Prefix, Status, Now, From }: Selection): void {
   if (!Type && !Prefix) throw service.error("bad_request", "An action by filter needs a Type or a Prefix.");
   if (Now && From !== undefined) throw service.error("bad_request", "A retry takes Now or From, not both.");
   if (Status === undefined) return;
@@ -125,7 +125,7 @@ function checkSelection(service: Service, action: Action, { Type, Prefix, Status
   if (isEnd(Status)) throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
 }
 
-async function change(service: Service, action: Action, id: string, selection: Selection): Promise<boolean> {
+async function change(service: StateApi, action: Action, id: string, selection: Selection): Promise<boolean> {
   const {
     DryRun: isDryRun,
     Reason: reason,

@@ -7,8 +7,8 @@ import type { PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { statePath } from "../../protocol/paths.js";
 import type { PatchBody } from "../../protocol/requests.js";
-import type { Request, Service } from "./service.js";
-import { unless } from "./states.js";
+import type { Request, StateApi } from "./service.js";
+import { ignoring } from "./states.js";
 
 /** A Request-Id counts for each route, but the routes for runs share those for states. */
 export function requestIdFor(route: string, requestId: string | undefined): string | undefined {
@@ -17,7 +17,7 @@ export function requestIdFor(route: string, requestId: string | undefined): stri
 
 /** With an empty body it only makes the service remember the request. @throws `version_mismatch` */
 export function writeChange(
-  service: Service,
+  service: StateApi,
   { ID, Life = 0 }: StateOut,
   body: PatchBody,
   headers: Pick<Request, "requestId" | "ifVersion">,
@@ -26,13 +26,13 @@ export function writeChange(
 }
 
 /** Whether this answer is that of a write after `state` was read, and not a remembered one. */
-export function isAfter(answer: PutAnswerOut, { Life = answer.Life, Version }: StateOut): boolean {
-  return answer.Life === Life && answer.Version > Version;
+export function isAfter(response: PutAnswerOut, { Life = response.Life, Version }: StateOut): boolean {
+  return response.Life === Life && response.Version > Version;
 }
 
 /** Whether the service has accepted this request before. No state has version 0, so only a remembered answer can come. */
-export async function isRepeated(service: Service, state: StateOut, requestId: string | undefined): Promise<boolean> {
+export async function isRepeated(service: StateApi, state: StateOut, requestId: string | undefined): Promise<boolean> {
   if (requestId === undefined || !(await service.has("atomicChanges"))) return false;
   const asked = writeChange(service, state, {}, { requestId, ifVersion: 0 });
-  return (await asked.catch(unless("version_mismatch", "not_found"))) !== undefined;
+  return (await asked.catch(ignoring("version_mismatch", "not_found"))) !== undefined;
 }

@@ -7,8 +7,8 @@ import { isNamed, type Declarers, type DefinitionOut, type StoredDefinitions } f
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { prefixOf } from "../../protocol/names.js";
 import type { WorkersOut } from "../../protocol/runs.js";
-import type { Service } from "./service.js";
-import { get, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { get, ignoring } from "./states.js";
 
 type Definitions = readonly DefinitionOut[];
 
@@ -19,7 +19,7 @@ const renewMs = 1000;
 
 /** Those of `declared` that do not come from an old worker. */
 export async function withoutOld(
-  service: Service,
+  service: StateApi,
   { type, worker, declared }: { readonly type: string; readonly worker: string; readonly declared: Definitions },
   { declarers = [] }: StoredDefinitions,
 ): Promise<Definitions> {
@@ -28,7 +28,7 @@ export async function withoutOld(
     return known?.replaced.includes(limitsPrint(one)) ? known.workers.filter((name) => name !== worker) : [];
   };
   if (declared.every((one) => rivalsOf(one).length === 0)) return declared;
-  const seen = await get<WorkersOut>(service, "/workers", { prefix: prefixOf(type) }).catch(unless("forbidden"));
+  const seen = await get<WorkersOut>(service, "/workers", { prefix: prefixOf(type) }).catch(ignoring("forbidden"));
   const active = new Set(seen?.Workers.flatMap(({ Name, Active }) => (Active ? Name : [])));
   return declared.filter((one) => !rivalsOf(one).some((name) => active.has(name)));
 }

@@ -23,8 +23,8 @@ import { taskOf } from "../format/run.js";
 import { withNeeds, withTimeLimit, type NewRun } from "../format/start.js";
 import { declarersAfter, withoutOld } from "./declarers.js";
 import { declareRule, listRules, releaseRule } from "./limits.js";
-import type { Service } from "./service.js";
-import { create, listData, looksMax, stateOf, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { create, listData, looksMax, stateOf, ignoring } from "./states.js";
 import { withCurrentStops, withStops } from "./stops.js";
 
 type Definitions = readonly DefinitionOut[];
@@ -32,23 +32,23 @@ type Definitions = readonly DefinitionOut[];
 // ------------------------------------------------------------------------------------------------------------- reading
 
 /** A client adds its namespace. */
-export async function listDefinitions(service: Service): Promise<DefinitionOut[]> {
+export async function listDefinitions(service: StateApi): Promise<DefinitionOut[]> {
   return (await listData(service, definitionPrefix)).flatMap(definitionsIn);
 }
 
 /** Those of one type, with all changes that were acknowledged before. */
-export async function readDefinitions(service: Service, type: string): Promise<Definitions> {
+export async function readDefinitions(service: StateApi, type: string): Promise<Definitions> {
   return definitionsIn((await stateOf(service, definitionId(type)))?.Data);
 }
 
 /** Those of one type, as this node has applied them. */
-export async function knownDefinitions(service: Service, type: string): Promise<Definitions> {
-  const state = await stateOf(service, definitionId(type), { consistency: "stale" }).catch(unless("forbidden"));
+export async function knownDefinitions(service: StateApi, type: string): Promise<Definitions> {
+  const state = await stateOf(service, definitionId(type), { consistency: "stale" }).catch(ignoring("forbidden"));
   return definitionsIn(state?.Data);
 }
 
 /** A new run whose starter has no code, with what the stored definition says. Its first worker checks all of that. */
-export async function predicted<Run extends NewRun>(service: Service, run: Run): Promise<Run> {
+export async function predicted<Run extends NewRun>(service: StateApi, run: Run): Promise<Run> {
   const { data } = run;
   const list = await knownDefinitions(service, typeOf(run.id));
   const task = taskOf(data);
@@ -76,7 +76,7 @@ export async function predicted<Run extends NewRun>(service: Service, run: Run):
  * @returns the stored definitions of its types. Undefined if the cluster version is too low
  */
 export async function declareAll(
-  service: Service,
+  service: StateApi,
   own: Definitions,
   worker?: string,
 ): Promise<Definitions | undefined> {
@@ -99,7 +99,7 @@ export async function declareAll(
  * @returns all definitions of the type. @throws `too_many`, `busy`
  */
 export async function declare(
-  service: Service,
+  service: StateApi,
   type: string,
   given: Definitions,
   worker?: string,
@@ -130,7 +130,7 @@ function isSame(one: object | undefined, other: object | undefined): boolean {
 }
 
 /** The limits get the values of the highest version that is left. @returns the rest. @throws `not_found`, `busy` */
-export async function removeDefinition(service: Service, type: string, name: DefinitionName): Promise<Definitions> {
+export async function removeDefinition(service: StateApi, type: string, name: DefinitionName): Promise<Definitions> {
   const list = await readDefinitions(service, type);
   const removed = list.find((one) => isNamed(one, name));
   if (removed === undefined) {
@@ -153,7 +153,7 @@ export async function removeDefinition(service: Service, type: string, name: Def
 }
 
 /** Removes the stops that an operator has ended from all definitions. */
-export async function endStops(service: Service): Promise<void> {
+export async function endStops(service: StateApi): Promise<void> {
   const types = (await listDefinitions(service)).flatMap(({ Type, Stops }) => (Stops ? Type : []));
   const rules = types.length > 0 ? await listRules(service) : [];
   for (const type of new Set(types))
@@ -166,7 +166,7 @@ export async function endStops(service: Service): Promise<void> {
 type Content = Omit<StoredDefinitions, "definitions">;
 
 async function changeList(
-  service: Service,
+  service: StateApi,
   type: string,
   change: (stored: StoredDefinitions) => Content | Promise<Content>,
 ): Promise<void> {
@@ -186,7 +186,7 @@ function storedForm({ list, declarers }: Content): StoredDefinitions {
 }
 
 /** @returns false if the state has changed since it was read */
-async function storeList(service: Service, id: string, Data: StoredDefinitions, state: StateOut | undefined) {
+async function storeList(service: StateApi, id: string, Data: StoredDefinitions, state: StateOut | undefined) {
   // The retention time deletes no limit. With a select instead, programs that wait until all states have ended would never end.
   const Limit = { Count: null };
   if (state === undefined) return create(service, id, { Data, Limit });
@@ -195,14 +195,14 @@ async function storeList(service: Service, id: string, Data: StoredDefinitions, 
       ? ({ method: "DELETE", query: { force: true } } as const)
       : ({ method: "PATCH", body: { Force: true, Data } } as const);
   const asked = service.request({ ...change, path: statePath(id), ifVersion: state.Version });
-  return (await asked.catch(unless("version_mismatch", "not_found"))) !== undefined;
+  return (await asked.catch(ignoring("version_mismatch", "not_found"))) !== undefined;
 }
 
 /**
  * Gives the rules the values of those `declared` that are the highest of their workflows. If another worker declares a higher one
  * meanwhile, this may overwrite its values. So it looks again afterwards.
  */
-async function updateRules(service: Service, type: string, declared: Definitions): Promise<Definitions> {
+async function updateRules(service: StateApi, type: string, declared: Definitions): Promise<Definitions> {
   const space = namespaceOf(type);
   let applied: Definitions = [];
   for (let looks = 0; looks < looksMax; looks++) {

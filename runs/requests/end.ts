@@ -7,11 +7,11 @@ import { endChannel } from "../../protocol/names.js";
 import { terminatingReason } from "../format/pauses.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../format/run.js";
-import { isEnd, type Seen } from "../views/summary.js";
+import { isEnd, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
-import type { Request, Service } from "./service.js";
+import type { Request, StateApi } from "./service.js";
 import { cancelInSteps, terminateInSteps } from "./earlier/several-requests.js";
-import { endedError, getChannel, hasEnded, resume, unless, withRun } from "./states.js";
+import { endedError, getChannel, hasEnded, resume, ignoring, withRun } from "./states.js";
 import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.js";
 
 interface Asked<Reason> {
@@ -23,22 +23,22 @@ interface Asked<Reason> {
  * A paused run is resumed, so that its code hears of it.
  * @returns false if it was cancelled before. @throws `not_found`; `ended` if it has ended in another way
  */
-export function cancel(service: Service, id: string, { reason = null, ...asked }: Asked<Json> = {}): Promise<boolean> {
+export function cancel(service: StateApi, id: string, { reason = null, ...asked }: Asked<Json> = {}): Promise<boolean> {
   const requestId = requestIdFor("cancel", asked.requestId);
   const Chan = cancelChannel(id);
-  return withRun({ ...service, codec: undefined }, id, async (seen) => {
-    const { status, state } = seen;
+  return withRun({ ...service, codec: undefined }, id, async (view) => {
+    const { status, state } = view;
     if (isEnd(status) && status !== "cancelled" && !(await getChannel(service, Chan))?.Closed)
-      return refuseEnded(service, seen, requestId);
+      return refuseEnded(service, view, requestId);
     // A run listens until it is cancelled, or its time is over.
     const select = state.Selects.find(({ ID }) => ID === cancelSelect);
     const Close = select && select.Result === undefined ? [{ Chan, Value: reason }] : [];
     const mayResume = select !== undefined && state.PausedReason !== terminatingReason;
-    if (!(await service.has("atomicChanges"))) return cancelInSteps(service, seen, { close: Close[0], mayResume });
-    const answer = await writeChange(service, state, { Close }, { requestId }).catch(lookAgainIfClosed(service));
+    if (!(await service.has("atomicChanges"))) return cancelInSteps(service, view, { close: Close[0], mayResume });
+    const response = await writeChange(service, state, { Close }, { requestId }).catch(lookAgainIfClosed(service));
     // `ResumeOn` acts only once, and runs of cluster version 2 lack it. A repetition gets the same status, and resumes nothing.
-    if (mayResume && answer.Status === "paused") await resume(service, id, requestId);
-    return Close.length > 0 && isAfter(answer, state);
+    if (mayResume && response.Status === "paused") await resume(service, id, requestId);
+    return Close.length > 0 && isAfter(response, state);
   });
 }
 
@@ -48,17 +48,17 @@ const exactTriesMax = 2;
 const receivingTriesMax = 8;
 
 /** @returns false if it was terminated before. @throws `not_found`; `ended` if it has ended in another way */
-export async function terminate(service: Service, id: string, { reason, ...asked }: Asked<string>): Promise<boolean> {
+export async function terminate(service: StateApi, id: string, { reason, ...asked }: Asked<string>): Promise<boolean> {
   if (!(await service.has("atomicChanges"))) return terminateInSteps(service, id, reason);
   const requestId = requestIdFor("terminate", asked.requestId);
   let tries = 0;
-  return withRun(service, id, async (seen) => {
-    const { state, status } = seen;
-    if (!hasEnded(seen)) {
+  return withRun(service, id, async (view) => {
+    const { state, status } = view;
+    if (!hasEnded(view)) {
       const ifVersion = tries++ < (awaitsValue(state) ? receivingTriesMax : exactTriesMax) ? state.Version : undefined;
-      return isAfter(await storeEnd(service, seen, { reason, requestId, ifVersion }), state);
+      return isAfter(await storeEnd(service, view, { reason, requestId, ifVersion }), state);
     }
-    if (status !== "terminated") return refuseEnded(service, seen, requestId);
+    if (status !== "terminated") return refuseEnded(service, view, requestId);
     // A termination of cluster version 2 that was cut short has left a pause.
     await writeChange(service, state, state.Status === "paused" ? { Force: true } : {}, { requestId });
     return false;
@@ -66,15 +66,15 @@ export async function terminate(service: Service, id: string, { reason, ...asked
 }
 
 async function storeEnd(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   { reason, ...headers }: Asked<string> & Pick<Request, "ifVersion">,
 ): Promise<PutAnswerOut> {
-  const { ID: id } = seen.state;
+  const { ID: id } = view.state;
   const details = (await service.holder?.(id))?.details;
-  const state = details === undefined ? seen.state : { ...seen.state, LastDetails: details };
+  const state = details === undefined ? view.state : { ...view.state, LastDetails: details };
   const isExact = headers.ifVersion !== undefined;
-  const { Close: open, whole, around, bare } = await terminationOf(service, { ...seen, state }, reason, isExact);
+  const { Close: open, whole, around, bare } = await terminationOf(service, { ...view, state }, reason, isExact);
   // Without a version, only the close of the result proves that the run has not ended by itself meanwhile.
   if (!isExact && open[0]?.Chan !== resultChannel(id)) throw service.error("version_mismatch", `${id} has changed.`);
   // A run of cluster version 2 has no `AtEnd`.
@@ -85,22 +85,22 @@ async function storeEnd(
       lookAgainIfClosed(service),
     );
   for (const end of [isExact && whole, around && { ...around, Nest: "ran" }]) {
-    const answer = end && (await write(end).catch(unlessTooLarge));
-    if (answer) return answer;
+    const response = end && (await write(end).catch(unlessTooLarge));
+    if (response) return response;
   }
   return write(bare);
 }
 
 /** The request may have been accepted by an earlier run with this ID. */
-async function refuseEnded(service: Service, seen: Seen, requestId: string | undefined): Promise<false> {
-  if (await isRepeated(service, seen.state, requestId)) return false;
-  throw endedError(service, seen);
+async function refuseEnded(service: StateApi, view: RunView, requestId: string | undefined): Promise<false> {
+  if (await isRepeated(service, view.state, requestId)) return false;
+  throw endedError(service, view);
 }
 
 /** For `catch` in `withRun`. */
-function lookAgainIfClosed(service: Service): (error: unknown) => never {
+function lookAgainIfClosed(service: StateApi): (error: unknown) => never {
   return (error) => {
-    unless("closed")(error);
+    ignoring("closed")(error);
     throw service.error("version_mismatch", "Somebody else was faster.");
   };
 }

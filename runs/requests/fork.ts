@@ -13,7 +13,7 @@ import type { JournalEntry, RunningData, StoredData } from "../format/run.js";
 import { withoutMark } from "../../protocol/labels.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import { firstState } from "../format/start.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, storedLength } from "./outline.js";
 import { repairOut } from "./repair.js";
@@ -22,7 +22,7 @@ import { checkLastTurn } from "./rewind/later-turns.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
 import { checkRisks } from "./rewind/rewind.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { checkId, taken } from "./start.js";
 import {
   create,
@@ -31,8 +31,8 @@ import {
   encodeLike,
   lockState,
   patchState,
-  seeRun,
-  unless,
+  loadRun,
+  ignoring,
   unlock,
   withRun,
 } from "./states.js";
@@ -56,28 +56,28 @@ const pieceLengthMax = 96 * 1024;
  * @throws `not_found`, `encoded`, `bad_id`; `exists`; `bad_request` if the run cannot be forked there
  */
 export async function fork(
-  service: Service,
+  service: StateApi,
   id: string,
   options: ForkOptions = {},
 ): Promise<{ id: string; isCreated: boolean; warnings: readonly string[] }> {
   const made = identityOf(service, id, options);
-  return withRun(service, id, async (seen) => {
-    const known = await earlierFork(service, seen, made);
+  return withRun(service, id, async (view) => {
+    const known = await earlierFork(service, view, made);
     if (known && !isUnfinished(known)) return { id: made.id, isCreated: false, warnings: [] };
-    const plan = await sketchRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
+    const plan = await sketchRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
     const { data } = await checkedFork(service, plan, made, options);
-    await store(service, seen, { ...made, data, exists: known !== undefined }, options);
+    await store(service, view, { ...made, data, exists: known !== undefined }, options);
     return { id: made.id, isCreated: true, warnings: forkWarnings(plan, made.id) };
   });
 }
 
 /** Tells what {@link fork} would repeat, and writes nothing. The steps have the ID of the original. @throws as {@link fork} */
-export async function previewFork(service: Service, id: string, options: ForkOptions): Promise<RetryOut> {
+export async function previewFork(service: StateApi, id: string, options: ForkOptions): Promise<RetryOut> {
   const made = identityOf(service, id, options);
-  const preview = async (seen: Seen) => {
-    const known = await earlierFork(service, seen, made);
+  const preview = async (view: RunView) => {
+    const known = await earlierFork(service, view, made);
     if (known && !isUnfinished(known)) return {};
-    const plan = await planRewind(service, seen, journalOf(service, seen), { verb: "fork", from: options.from });
+    const plan = await planRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
     return effectsOf((await checkedFork(service, plan, made, options)).report);
   };
   // The lease tells of the steps that run.
@@ -91,7 +91,7 @@ interface Identity {
   readonly request: string;
 }
 
-function identityOf(service: Service, id: string, { from, version, requestId, ...given }: ForkOptions): Identity {
+function identityOf(service: StateApi, id: string, { from, version, requestId, ...given }: ForkOptions): Identity {
   checkChange(service, id, "fork");
   const key = given.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
   const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
@@ -99,24 +99,24 @@ function identityOf(service: Service, id: string, { from, version, requestId, ..
 }
 
 /** The run that an earlier try of this request has made. */
-async function earlierFork(service: Service, seen: Seen, { id, request }: Identity): Promise<Seen | undefined> {
-  const { ID } = seen.state;
-  checkReadable(service, seen);
+async function earlierFork(service: StateApi, view: RunView, { id, request }: Identity): Promise<RunView | undefined> {
+  const { ID } = view.state;
+  checkReadable(service, view);
   checkId(service, id);
   if (typeOf(id) !== typeOf(ID)) throw service.error("bad_id", `The ID of a fork of ${ID} begins with ${typeOf(ID)}/.`);
-  const known = await seeRun(service, id).catch(unless("not_found"));
+  const known = await loadRun(service, id).catch(ignoring("not_found"));
   if (known && (known.run ?? known.done)?.request !== request) throw taken(service, id, "is not this fork");
   return known;
 }
 
-function journalOf(service: Service, { state, run }: Seen): StoredData {
+function journalOf(service: StateApi, { state, run }: RunView): StoredData {
   if (run) return run;
   throw service.error("bad_request", `${state.ID} has kept no journal to fork: start it again.`);
 }
 
 /** The children and the values of the dropped part belong to the original, and stay as they are. @throws `bad_request` */
 async function checkedFork(
-  service: Service,
+  service: StateApi,
   plan: Rewind,
   { id, request }: Identity,
   options: ForkOptions,
@@ -141,12 +141,12 @@ async function checkedFork(
 }
 
 async function store(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   { id, request, data, exists }: Identity & { readonly data: RunningData; readonly exists: boolean },
   { requestId }: ForkOptions,
 ): Promise<void> {
-  const { state, space } = seen;
+  const { state, space } = view;
   const createId = requestIdFor(`fork ${request}`, requestId);
   const labels = withoutMark(state.Labels);
   const own = { id, data, labels: Object.keys(labels).length > 0 ? labels : undefined, priority: state.Priority };
@@ -160,7 +160,7 @@ async function store(
     return;
   }
   if (!exists) await create(service, ID, { Data: endOf(data, unfinished), Failed: true }, createId);
-  const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, id.slice(space.length)));
+  const Lock = await storeJournal(service, ID, copiesOf(service, view, data.journal, id.slice(space.length)));
   await patchState(service, ID, { ...content, Lock, Add: Selects });
 }
 
@@ -170,13 +170,13 @@ const unfinished = {
   status: "failed",
 } as const;
 
-function isUnfinished({ done }: Seen): boolean {
+function isUnfinished({ done }: RunView): boolean {
   return done !== undefined && "error" in done.result && done.result.error.code === unfinished.result.error.code;
 }
 
 async function* copiesOf(
-  service: Service,
-  { state, ownId }: Seen,
+  service: StateApi,
+  { state, ownId }: RunView,
   outline: readonly JournalEntry[],
   newId: string,
 ): AsyncGenerator<object> {
@@ -185,7 +185,7 @@ async function* copiesOf(
 }
 
 /** @returns the lock of the run */
-async function storeJournal(service: Service, id: string, entries: AsyncIterable<object>): Promise<string> {
+async function storeJournal(service: StateApi, id: string, entries: AsyncIterable<object>): Promise<string> {
   const { Lock } = await lockState(service, id, {});
   const piece: object[] = [];
   let [Keep, length] = [0, 0];
@@ -204,7 +204,7 @@ async function storeJournal(service: Service, id: string, entries: AsyncIterable
     await store();
   } catch (error) {
     // If the original has changed meanwhile, the fork begins again and needs the lock.
-    unless("version_mismatch")(error);
+    ignoring("version_mismatch")(error);
     await unlock(service, id, Lock);
     throw error;
   }

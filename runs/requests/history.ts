@@ -4,16 +4,16 @@
 import type { BufferOut } from "../../protocol/responses.js";
 import { isHistoryLink, messagesIn, type HistoryEntry } from "../format/history.js";
 import { channelPath, pageMax } from "../../protocol/paths.js";
-import type { Seen } from "../views/summary.js";
-import type { Service } from "./service.js";
-import { decode, get, unless } from "./states.js";
+import type { RunView } from "../views/summary.js";
+import type { StateApi } from "./service.js";
+import { decode, get, ignoring } from "./states.js";
 
 /** A page ends after 1 MiB. The answer about a run has the link in place of a history with more pages. */
 const shownPagesMax = 8;
 
 /** Empty behind the last entry. @throws `not_found` */
 export async function historyPage(
-  service: Pick<Service, "request" | "codec">,
+  service: Pick<StateApi, "request" | "codec">,
   chan: string,
   from: number,
 ): Promise<HistoryEntry[]> {
@@ -22,17 +22,17 @@ export async function historyPage(
 }
 
 /** The run with the messages that its input stands for. Large parts of them are references. */
-export async function withHistory(service: Service, seen: Seen): Promise<Seen> {
-  const { run, space } = seen;
-  if (run === undefined || !isHistoryLink(run.input)) return seen;
+export async function withHistory(service: StateApi, view: RunView): Promise<RunView> {
+  const { run, space } = view;
+  if (run === undefined || !isHistoryLink(run.input)) return view;
   const { chan, last } = run.input;
   const entries = new Map<string, HistoryEntry>();
   for (let [pages, from] = [0, 0]; pages < shownPagesMax && !entries.has(last); pages++) {
-    const page = await historyPage(service, space + chan, from).catch(unless("not_found", "forbidden"));
+    const page = await historyPage(service, space + chan, from).catch(ignoring("not_found", "forbidden"));
     if (page === undefined || page.length === 0) break;
     for (const entry of page) entries.set(entry.key, entry);
     from += page.length;
   }
   const input = messagesIn(entries, last);
-  return input === undefined ? seen : { ...seen, run: { ...run, input } };
+  return input === undefined ? view : { ...view, run: { ...run, input } };
 }

@@ -6,9 +6,9 @@ import { callsIn, callsMax, indexCalls, newCallIndex } from "../views/calls.js";
 import { pageMax } from "../../protocol/paths.js";
 import { recordsOf } from "../views/records.js";
 import type { JournalEntry } from "../format/run.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 import { interruptedOps, openWaits, type JournalIndex } from "../views/timeline.js";
-import type { GrowingIndex, JournalIndexes, Range, Service } from "./service.js";
+import type { GrowingIndex, JournalIndexes, Range, StateApi } from "./service.js";
 import { journalPage } from "./states.js";
 
 /** Of the indexes that are kept. */
@@ -22,13 +22,13 @@ export interface JournalPage extends Range {
 }
 
 /** Undefined if the page needs none. */
-export async function indexFor(service: Service, seen: Seen, page: JournalPage): Promise<JournalIndex | undefined> {
+export async function indexFor(service: StateApi, view: RunView, page: JournalPage): Promise<JournalIndex | undefined> {
   const { from, to, entries, isLast } = page;
-  const { state, run } = seen;
+  const { state, run } = view;
   const { ID, CreatedAt, JournalID, JournalLength = 0 } = state;
-  const drafts = entries.flatMap((entry) => recordsOf(entry, seen));
-  const awaitedNow = new Set(openWaits(seen).flatMap(({ Kind, Child }) => (Kind === "call" ? Child : [])));
-  const interrupted = interruptedOps(seen);
+  const drafts = entries.flatMap((entry) => recordsOf(entry, view));
+  const awaitedNow = new Set(openWaits(view).flatMap(({ Kind, Child }) => (Kind === "call" ? Child : [])));
+  const interrupted = interruptedOps(view);
   const spawns = drafts.filter(({ Kind, Child }) => Kind === "spawn" && Child !== undefined);
   const isNeeded =
     spawns.length > 0 ||
@@ -43,7 +43,7 @@ export async function indexFor(service: Service, seen: Seen, page: JournalPage):
   const add = (more: readonly JournalEntry[]) => {
     indexCalls(
       index.calls,
-      more.flatMap((entry) => recordsOf(entry, seen)),
+      more.flatMap((entry) => recordsOf(entry, view)),
     );
     for (const { op } of more) if (interrupted.includes(op)) index.repeated.add(op);
     index.length += more.length;
@@ -67,7 +67,7 @@ export async function indexFor(service: Service, seen: Seen, page: JournalPage):
 }
 
 /** The caller adds the ranges that it finds. */
-export function foldedRanges({ indexes }: Service, { state, run }: Seen): Range[] {
+export function foldedRanges({ indexes }: StateApi, { state, run }: RunView): Range[] {
   const key = JSON.stringify([state.ID, state.CreatedAt, state.JournalID, "maps", Object.keys(run?.maps ?? {})]);
   const index = indexes.get(key) ?? newIndex();
   indexes.delete(key);

@@ -23,14 +23,14 @@ import {
 import { writtenPart } from "../../protocol/names.js";
 import { nearest } from "../../protocol/near.js";
 import { statePath } from "../../protocol/paths.js";
-import type { Service } from "./service.js";
-import { create, get, listData, lockState, looksMax, patchState, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { create, get, listData, lockState, looksMax, patchState, ignoring } from "./states.js";
 
 /** Names of limits that an error offers. */
 const offeredMax = 20;
 
 /** @param space a namespace with its colon, or nothing. A client adds its own */
-export async function listRules(service: Service, space = ""): Promise<Rule[]> {
+export async function listRules(service: StateApi, space = ""): Promise<Rule[]> {
   return (await listData(service, space + rulePrefix)).flatMap((data) => ruleIn(data) ?? []);
 }
 
@@ -43,7 +43,7 @@ export function limitOut(rule: Rule): LimitOut {
 
 /** A changed value replaces what an operator has set for all keys, unless the operator has stopped the limit. @throws `busy` */
 export async function declareRule(
-  service: Service,
+  service: StateApi,
   space: string,
   limit: LimitName & { readonly bound: Bound },
 ): Promise<void> {
@@ -53,14 +53,14 @@ export async function declareRule(
     const isKept = boundText(rule.declared) === defined || rule.set?.count === 0;
     return rule.defined === defined ? rule : { ...rule, declared, defined, set: isKept ? rule.set : undefined };
   };
-  if (await changeRule(service, id, next).catch(unless("not_found"))) return;
+  if (await changeRule(service, id, next).catch(ignoring("not_found"))) return;
   const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared, defined };
   if (!(await create(service, id, { Data, Selects: ruleSelects }))) await changeRule(service, id, next);
 }
 
 /** Declares limits without a definition, as a worker of 0.3.0 does. Other limits of the `owners` are lifted. @throws `busy` */
 export async function declareLimits(
-  service: Service,
+  service: StateApi,
   limits: readonly (LimitName & { readonly bound: Bound })[],
   owners: readonly string[],
 ): Promise<DeclaredRule[]> {
@@ -81,7 +81,7 @@ export async function declareLimits(
 }
 
 /** No definition has the limit any longer. It keeps its value, and workers of 0.3.0 can declare it again. */
-export async function releaseRule(service: Service, space: string, limit: LimitName): Promise<void> {
+export async function releaseRule(service: StateApi, space: string, limit: LimitName): Promise<void> {
   await changeRule(service, space + ruleId(limit), (rule) => ({ ...rule, defined: undefined }));
 }
 
@@ -89,7 +89,7 @@ export async function releaseRule(service: Service, space: string, limit: LimitN
 const ruleSelects = [{ ID: "rule" }];
 
 /** The engine derives its limit from the data: select/earlier/gates/translation.ts. */
-async function changeRule(service: Service, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
+async function changeRule(service: StateApi, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
   for (let looks = 0; looks < looksMax; looks++) {
     const state = await get<StateOut>(service, statePath(id));
     const rule = state.Data as unknown as Rule;
@@ -98,18 +98,18 @@ async function changeRule(service: Service, id: string, change: (rule: Rule) => 
     const loweredAt = isLowered(rule, next) && { loweredAt: Math.floor(service.nowMs()) };
     const Data = { ...next, number: rule.number + 1, ...loweredAt };
     const store = (await service.has("atomicChanges")) ? storeByForce : storeForGates;
-    if (await store(service, state, Data).catch(unless("version_mismatch", "lock_error"))) return Data;
+    if (await store(service, state, Data).catch(ignoring("version_mismatch", "lock_error"))) return Data;
   }
   throw service.error("busy", `${id} changes all the time.`);
 }
 
-function storeByForce(service: Service, { ID, Version }: StateOut, Data: Rule): Promise<unknown> {
+function storeByForce(service: StateApi, { ID, Version }: StateOut, Data: Rule): Promise<unknown> {
   const body = { Force: true, Data, Add: ruleSelects };
   return service.request({ method: "PATCH", path: statePath(ID), body, ifVersion: Version });
 }
 
 /** Up to cluster version 2. It closes the channel at which all gates of the limit wait. */
-async function storeForGates(service: Service, { ID, Version, Status }: StateOut, Data: Rule): Promise<unknown> {
+async function storeForGates(service: StateApi, { ID, Version, Status }: StateOut, Data: Rule): Promise<unknown> {
   if (Status === "running") return void (await get(service, statePath(ID), { after: Version, wait: 2 }));
   const { Lock } = await lockState(service, ID, { ifVersion: Version });
   return patchState(service, ID, { Lock, Data, Close: [{ Chan: ruleChannel(ID, Data.number), Value: Data }] });
@@ -140,7 +140,7 @@ export interface LimitChange {
  * @throws `bad_request`, `not_found`, `too_many`, `busy`
  */
 export async function setLimit(
-  service: Service,
+  service: StateApi,
   all: readonly Rule[],
   name: string,
   change: LimitChange,
@@ -179,7 +179,7 @@ function otherVersions(all: readonly Rule[], found: readonly Rule[], definitions
   return all.filter((rule) => rule.defined && !found.includes(rule) && found.some((own) => isOther(rule, own)));
 }
 
-async function endHolds(service: Service, all: readonly Rule[], name: string, key: string | undefined) {
+async function endHolds(service: StateApi, all: readonly Rule[], name: string, key: string | undefined) {
   const rules = all.filter((rule) => rule.name === name && (key === undefined || rule.isKeyed));
   if (rules.length === 0)
     throw service.error(
@@ -213,7 +213,7 @@ function otherKeys(rule: Rule, key: string): NonNullable<Rule["keys"]> {
   return ownKeys(rule).filter(([one]) => keyPart(one) !== keyPart(key));
 }
 
-function boundIn(service: Service, kind: LimitKind, value: number | string): Bound {
+function boundIn(service: StateApi, kind: LimitKind, value: number | string): Bound {
   const bound = parseBound(kind, value);
   if (bound) return bound;
   const example = kind === "rate" ? `a rate, such as "2/s", "100/15m"` : "a whole number from 0 on";
@@ -222,7 +222,7 @@ function boundIn(service: Service, kind: LimitKind, value: number | string): Bou
 
 /** A workflow and a shared limit can have the same name. */
 function find(
-  service: Service,
+  service: StateApi,
   all: readonly Rule[],
   { name, kind, isKeyed }: { name: string; kind: string; isKeyed: boolean | undefined },
 ): Rule[] {
@@ -243,7 +243,7 @@ function find(
   throw service.error("not_found", `No worker has declared a limit ${text}. ${offer}`);
 }
 
-function check(service: Service, rule: Rule, key: string | undefined): void {
+function check(service: StateApi, rule: Rule, key: string | undefined): void {
   const { name, kind, declared } = rule;
   if (declared.count === null) {
     const advice = rule.set?.count === 0 ? "Reset it to end its stop" : "Deploy one first";

@@ -10,9 +10,9 @@ import { hiddenPrefixes, isHiddenFrom } from "../format/internal.js";
 import { prefixOf } from "../../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../../protocol/labels.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
-import { isEnd, isOwing, see, summaryOf, type Seen } from "../views/summary.js";
+import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../views/summary.js";
 import { nameLimit } from "./place.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { apart, checkReadable, get, seeState, workersOf } from "./states.js";
 
 /** As the query of `GET /state`. */
@@ -45,26 +45,26 @@ const amongOwed = "owed:";
 /** The cursor behind the last of them. */
 const atStart = "start:";
 
-export async function listRuns(service: Service, query: RunQuery): Promise<RunsOut> {
+export async function listRuns(service: StateApi, query: RunQuery): Promise<RunsOut> {
   const { runs, cursor } = await findRuns(service, query);
   const isDue = runs.some(({ status }) => status === "pending" || status === "running");
   const workers = isDue
     ? await workersOf(service, query.type ? prefixOf(query.type) : (query.prefix ?? ""))
     : undefined;
-  const Runs = runs.map((seen) => {
-    const Limit = nameLimit(service, seen);
-    return { ...summaryOf(seen, workers), ...(Limit && { Limit }) };
+  const Runs = runs.map((view) => {
+    const Limit = nameLimit(service, view);
+    return { ...summaryOf(view, workers), ...(Limit && { Limit }) };
   });
   return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
 }
 
 interface Page {
-  readonly runs: Seen[];
+  readonly runs: RunView[];
   readonly cursor: string | null;
 }
 
 /** A cancelled or terminated run that owes a compensation has the label for that. These come first in their list. */
-export async function findRuns(service: Service, query: RunQuery): Promise<Page> {
+export async function findRuns(service: StateApi, query: RunQuery): Promise<Page> {
   const { status, cursor = amongOwed, limit = limitDefault } = query;
   const mayOwe = status === "cancelled" || status === "terminated";
   if (!mayOwe || !cursor.startsWith(amongOwed)) return findAmong(service, statesOf(query), query);
@@ -87,15 +87,15 @@ function doneAndOwing(query: RunQuery): object {
   return { ...statesOf({ ...query, status: "owed" }), status: "done" };
 }
 
-async function findAmong(service: Service, states: object, query: RunQuery): Promise<Page> {
+async function findAmong(service: StateApi, states: object, query: RunQuery): Promise<Page> {
   const { status, limit = limitDefault } = query;
-  const runs: Seen[] = [];
+  const runs: RunView[] = [];
   for (let reads = 1, cursor = query.cursor === atStart ? undefined : query.cursor; ; reads++) {
     const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
     const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
     for (const state of States) {
-      const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(service, state);
-      if (seen && hasStatus(seen, status) && hasVersion(service, seen, query)) runs.push(seen);
+      const view = isHiddenFrom(query, state.ID) ? undefined : await seeState(service, state);
+      if (view && hasStatus(view, status) && hasVersion(service, view, query)) runs.push(view);
     }
     // A page of states also ends at a size, and after a long search.
     if (Cursor === null || runs.length >= limit || States.length < asked.limit || reads === readsMax)
@@ -112,33 +112,33 @@ function statesOf({ status, label = [], ...others }: RunQuery) {
   return { ...others, codeVersion: undefined, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
 }
 
-function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
-  if (status === "open") return !isEnd(seen.status);
-  if (status === "owed") return isOwing(seen);
-  if (status !== "retrying") return status === undefined || status === seen.status;
-  return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
+function hasStatus(view: RunView, status: RunStatusFilter | undefined): boolean {
+  if (status === "open") return !isEnd(view.status);
+  if (status === "owed") return isOwing(view);
+  if (status !== "retrying") return status === undefined || status === view.status;
+  return !isEnd(view.status) && (view.run === undefined || Object.keys(view.run.retries ?? {}).length > 0);
 }
 
 /** @throws `encoded`: to leave such a run out would say that its version is not in use */
-function hasVersion(service: Service, seen: Seen, { codeVersion }: RunQuery): boolean {
+function hasVersion(service: StateApi, view: RunView, { codeVersion }: RunQuery): boolean {
   if (codeVersion === undefined) return true;
-  const version = (seen.run ?? seen.done)?.version;
-  if (!version) checkReadable(service, seen);
-  return version === codeVersion || pausingVersion(seen.state.PausedReason) === codeVersion;
+  const version = (view.run ?? view.done)?.version;
+  if (!version) checkReadable(service, view);
+  return version === codeVersion || pausingVersion(view.state.PausedReason) === codeVersion;
 }
 
 type Counted = Pick<RunsOut, "Counts" | "Complete">;
 
 /** The index does not know versions. Open runs come first: their numbers matter most if the limit ends the count. */
-async function countByVersion(service: Service, query: RunQuery): Promise<Counted> {
+async function countByVersion(service: StateApi, query: RunQuery): Promise<Counted> {
   const names = [...runStatuses, "retrying", "owed"] as const;
   const counts = Object.fromEntries(names.map((name) => [name, 0])) as Record<(typeof names)[number], number>;
   const states = { ...statesOf({ ...query, status: undefined }), counts: undefined, limit: exactCountMax };
-  const countPage = async (own: Service, page: { status: string; cursor: string | undefined }) => {
+  const countPage = async (own: StateApi, page: { status: string; cursor: string | undefined }) => {
     const { States, Cursor } = await get<StatesOut>(own, "/state", { ...states, ...page });
     for (const state of States) {
-      const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(own, state);
-      if (seen && hasVersion(own, seen, query)) for (const name of names) counts[name] += Number(hasStatus(seen, name));
+      const view = isHiddenFrom(query, state.ID) ? undefined : await seeState(own, state);
+      if (view && hasVersion(own, view, query)) for (const name of names) counts[name] += Number(hasStatus(view, name));
     }
     return Cursor ?? undefined;
   };
@@ -155,20 +155,20 @@ async function countByVersion(service: Service, query: RunQuery): Promise<Counte
 /** Counts the runs of a query by the status of their states: all of them, or those with a mark. */
 type Counter = (mark?: Mark) => Promise<CountsOut>;
 
-function countStates(service: Service, query: RunQuery, mark?: Mark): Promise<CountsOut> {
+function countStates(service: StateApi, query: RunQuery, mark?: Mark): Promise<CountsOut> {
   const states = statesOf({ ...query, status: mark });
   return get(service, "/state", { ...states, status: undefined, cursor: undefined, limit: 1, data: false });
 }
 
 /** Only its data tells whether a state is a run. Undefined if the states do not fit into one page. */
-async function exactCounter(service: Service, query: RunQuery, total: CountsOut): Promise<Counter | undefined> {
+async function exactCounter(service: StateApi, query: RunQuery, total: CountsOut): Promise<Counter | undefined> {
   if (Object.values(total.Counts).reduce((sum, count) => sum + count) >= exactCountMax) return undefined;
   const asked = { ...query, status: undefined, counts: undefined, cursor: undefined, limit: exactCountMax };
   const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
   if (Cursor !== null) return undefined;
-  const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && see(state));
+  const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && viewOf(state));
   // A worker of 0.2.0 gives a cancelled run no mark.
-  const markOf = (state: StateOut) => state.Labels?.[markLabel] ?? see(state)?.status;
+  const markOf = (state: StateOut) => state.Labels?.[markLabel] ?? viewOf(state)?.status;
   return (mark) => {
     const Counts = { ...total.Counts };
     const marked = runs.filter((state) => mark === undefined || markOf(state) === mark);
@@ -179,7 +179,7 @@ async function exactCounter(service: Service, query: RunQuery, total: CountsOut)
 }
 
 /** The index counts states, also those that are no runs. Those of the SDK are taken off, in the namespace of the query. */
-async function indexCounter(service: Service, query: RunQuery, total: CountsOut): Promise<Counter> {
+async function indexCounter(service: StateApi, query: RunQuery, total: CountsOut): Promise<Counter> {
   const internal = await Promise.all(
     hiddenPrefixes(query).map(async (prefix) => ({ prefix, all: await countStates(service, { ...query, prefix }) })),
   );
@@ -196,7 +196,7 @@ async function indexCounter(service: Service, query: RunQuery, total: CountsOut)
   };
 }
 
-async function countRuns(service: Service, query: RunQuery): Promise<Counted> {
+async function countRuns(service: StateApi, query: RunQuery): Promise<Counted> {
   if (query.codeVersion !== undefined) return countByVersion(service, query);
   const total = await countStates(service, query);
   const count = (await exactCounter(service, query, total)) ?? (await indexCounter(service, query, total));
@@ -213,7 +213,7 @@ async function countRuns(service: Service, query: RunQuery): Promise<Counted> {
 }
 
 /** Their label does not tell them from cancelled runs that owe, so a count reads them. */
-function terminatedAndOwing(service: Service, query: RunQuery): Promise<Page> {
+function terminatedAndOwing(service: StateApi, query: RunQuery): Promise<Page> {
   const all = { ...query, status: "terminated", cursor: undefined, limit: exactCountMax } as const;
   return findAmong(service, doneAndOwing(query), all);
 }

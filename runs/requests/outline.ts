@@ -11,7 +11,7 @@ import { labelOf } from "../format/operation.js";
 import { marks, type JournalEntry, type RunningData, type StoredData } from "../format/run.js";
 import { shortError } from "../format/shorten.js";
 import { isSpillEntry } from "../format/spill.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { journalPages, storedEntries } from "./states.js";
 
 /** Positions in the stored journal. */
@@ -47,7 +47,7 @@ const entryBytes = 200;
  * @throws `version_mismatch` if entries were dropped since the state was read; `too_large` if a node has no memory for it
  */
 export async function readOutline(
-  service: Service,
+  service: StateApi,
   state: StateOut,
   data: StoredData,
   focus: Focus,
@@ -65,7 +65,7 @@ export async function readOutline(
   return focus.ops || ops.size === 0 ? outline.finished() : readOutline(service, state, data, { ...focus, ops });
 }
 
-export async function dropOutline(service: Service, { ID }: StateOut): Promise<void> {
+export async function dropOutline(service: StateApi, { ID }: StateOut): Promise<void> {
   await service.reserve?.(ID, 0);
 }
 
@@ -80,7 +80,7 @@ export function hidesSteps(entries: readonly Outlined[]): boolean {
 
 /** The stored entries that these stand for. @throws `version_mismatch` as {@link readOutline} */
 export async function* originals(
-  service: Service,
+  service: StateApi,
   state: StateOut,
   entries: readonly Outlined[],
 ): AsyncGenerator<JournalEntry> {

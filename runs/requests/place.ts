@@ -12,11 +12,11 @@ import type { Gate, Rule, Ticket } from "../../protocol/limits.js";
 import { writtenPart } from "../../protocol/names.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { LimitWaitOut } from "../../protocol/runs.js";
-import { isEnd, type Seen } from "../views/summary.js";
+import { isEnd, type RunView } from "../views/summary.js";
 import { atGate, atTake, gateAt, limitWaitOut, placesMax } from "../views/waiting.js";
 import type { AtGate, AtLimit, LimitFacts } from "../views/waiting.js";
-import type { Service } from "./service.js";
-import { get, stateOf, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { get, stateOf, ignoring } from "./states.js";
 
 /** A gate that has work and gets no worker for so long is worth a remark. */
 const unservedMs = 5000;
@@ -24,24 +24,24 @@ const unservedMs = 5000;
 const triesMax = 3;
 
 /** Only the name of the limit. It needs no request, so a list can have it. */
-export function nameLimit(service: Service, seen: Seen): LimitWaitOut | undefined {
-  const at = gateOf(service, seen) ?? takeOf(service, seen);
-  return at && limitWaitOut(at, namesOf(at, seen));
+export function nameLimit(service: StateApi, view: RunView): LimitWaitOut | undefined {
+  const at = gateOf(service, view) ?? takeOf(service, view);
+  return at && limitWaitOut(at, namesOf(at, view));
 }
 
 /** @returns also the select in which the run waits */
 export async function readLimit(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
 ): Promise<{ select: string; out: LimitWaitOut } | undefined> {
-  const at = gateOf(service, seen);
-  if (at === undefined) return readTake(service, seen);
-  const read = <T>(path: string, query = {}) => get<T>(service, path, query).catch(unless("not_found", "forbidden"));
+  const at = gateOf(service, view);
+  if (at === undefined) return readTake(service, view);
+  const read = <T>(path: string, query = {}) => get<T>(service, path, query).catch(ignoring("not_found", "forbidden"));
   const [state, ruleState, queues, why] = await Promise.all([
     read<StateOut>(statePath(at.gate)),
-    read<StateOut>(statePath(seen.space + ruleId(at.limit))),
+    read<StateOut>(statePath(view.space + ruleId(at.limit))),
     read<ChannelsOut>("/channel", { prefix: queueChannel(at.gate, 0).slice(0, -1), limit: pageMax }),
-    readWhy(service, seen.state.ID),
+    readWhy(service, view.state.ID),
   ]);
   const gate = isGate(state?.Data) ? state.Data : undefined;
   const rule = ruleIn(ruleState?.Data);
@@ -49,11 +49,11 @@ export async function readLimit(
   const wait = why?.Waits.find(({ Select, Chan }) => Select === at.select.ID && gateAt(Chan) === at.gate);
   const holders = wait?.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID })) ?? [];
   const facts: LimitFacts = {
-    ...namesOf(at, seen, rule),
+    ...namesOf(at, view, rule),
     Value: bound && boundText(bound),
     Declared: rule && boundText(rule.declared),
     InUse: at.limit.kind === "concurrency" ? gate?.used : undefined,
-    ...(queues && placeOf(at, { id: seen.ownId, gate, queues, wait })),
+    ...(queues && placeOf(at, { id: view.ownId, gate, queues, wait })),
     HeldUntil: (gate?.heldUntil ?? 0) > at.nowMs ? gate?.heldUntil : undefined,
     UnservedSince: state && unservedSince(state, at.nowMs),
     Holders: holders.length > 0 ? holders : undefined,
@@ -62,19 +62,19 @@ export async function readLimit(
 }
 
 /** The node knows at which limit a take stands, and its place there. */
-async function readTake(service: Service, seen: Seen): ReturnType<typeof readLimit> {
-  const first = takeOf(service, seen);
+async function readTake(service: StateApi, view: RunView): ReturnType<typeof readLimit> {
+  const first = takeOf(service, view);
   if (first === undefined) return undefined;
-  const why = await readWhy(service, seen.state.ID);
+  const why = await readWhy(service, view.state.ID);
   const wait = why?.Waits.find(({ Select, Op }) => Select === first.select.ID && Op === "take");
   const use = wait?.Limit;
   if (wait === undefined || use === undefined)
-    return { select: first.select.ID, out: limitWaitOut(first, namesOf(first, seen)) };
+    return { select: first.select.ID, out: limitWaitOut(first, namesOf(first, view)) };
   const at = atTake([first.select], first.nowMs, use) ?? first;
-  const rule = ruleIn((await stateOf(service, use.ID).catch(unless("forbidden")))?.Data);
+  const rule = ruleIn((await stateOf(service, use.ID).catch(ignoring("forbidden")))?.Data);
   const holders = wait.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID }));
   const facts: LimitFacts = {
-    ...namesOf(at, seen, rule),
+    ...namesOf(at, view, rule),
     Value: boundText({
       count: use.Count,
       ...(use.Period !== undefined && { periodMs: Math.round(use.Period * 1000) }),
@@ -91,24 +91,24 @@ async function readTake(service: Service, seen: Seen): ReturnType<typeof readLim
   return { select: at.select.ID, out: limitWaitOut(at, facts) };
 }
 
-function takeOf(service: Service, { status, state }: Seen): AtLimit | undefined {
+function takeOf(service: StateApi, { status, state }: RunView): AtLimit | undefined {
   return isEnd(status) ? undefined : atTake(state.Selects, service.nowMs());
 }
 
 /** The ID of a gate has fingerprints of long names and keys. A codec hides what the run knows of them. */
-function namesOf({ limit: { name, key } }: AtLimit, { run }: Seen, rule?: Rule): LimitFacts {
+function namesOf({ limit: { name, key } }: AtLimit, { run }: RunView, rule?: Rule): LimitFacts {
   const texts = [...((run?.admission?.at ?? run?.queued)?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
   return { Name: rule?.name ?? writtenPart(name, texts), Key: key && writtenPart(key, texts) };
 }
 
-async function readWhy(service: Service, id: string): Promise<WhyOut | undefined> {
+async function readWhy(service: StateApi, id: string): Promise<WhyOut | undefined> {
   let why: WhyOut | undefined;
   for (let tries = 0; why === undefined && tries < triesMax; tries++)
-    why = await get<WhyOut>(service, statePath(id, "/why")).catch(unless("not_found", "overloaded"));
+    why = await get<WhyOut>(service, statePath(id, "/why")).catch(ignoring("not_found", "overloaded"));
   return why;
 }
 
-function gateOf(service: Service, { status, state }: Seen): AtGate | undefined {
+function gateOf(service: StateApi, { status, state }: RunView): AtGate | undefined {
   return isEnd(status) ? undefined : atGate(state.Selects, service.nowMs());
 }
 

@@ -7,21 +7,21 @@
 import { promiseOpIn, repairsChannel } from "../../protocol/names.js";
 import { parseLabel } from "../format/operation.js";
 import { logIn } from "../format/repair.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 import { readOutline } from "./outline.js";
-import type { Service } from "./service.js";
-import { getChannel, unless, withRun } from "./states.js";
+import type { StateApi } from "./service.js";
+import { getChannel, ignoring, withRun } from "./states.js";
 
 /** @param id that of the run. Both names have their namespace. @throws `closed` */
-export async function checkPromise(service: Service, id: string, promise: string): Promise<void> {
-  const check = (seen: Seen) => isReplaced(service, seen, promise);
-  if (!(await withRun(service, id, check).catch(unless("not_found", "too_large")))) return;
+export async function checkPromise(service: StateApi, id: string, promise: string): Promise<void> {
+  const check = (view: RunView) => isReplaced(service, view, promise);
+  if (!(await withRun(service, id, check).catch(ignoring("not_found", "too_large")))) return;
   const why = `A repair has dropped this promise, and ${id} has made a new promise in its place.`;
   throw service.error("closed", `${why} Use the ID that the run has handed out since.`, { Chan: promise });
 }
 
-async function isReplaced(service: Service, seen: Seen, promise: string): Promise<boolean> {
-  const { state } = seen;
+async function isReplaced(service: StateApi, view: RunView, promise: string): Promise<boolean> {
+  const { state } = view;
   // A later run with the same ID has other promises too, but that is no repair.
   const log = await getChannel(service, repairsChannel(state.ID), { value: true });
   if (!logIn(log?.Value, state.Life ?? 0).repairs.some(({ what }) => what === "reset" || what === "retry"))
@@ -29,12 +29,12 @@ async function isReplaced(service: Service, seen: Seen, promise: string): Promis
   const op = promiseOpIn(state.ID, promise);
   const isOfOp = (chan: string) => promiseOpIn(state.ID, chan) === op;
   const awaited = state.Selects.flatMap(({ Cases }) => Cases.map(({ Chan }) => String(Chan)));
-  const current = awaited.find(isOfOp) ?? (await recordedChannels(service, seen)).find(isOfOp);
+  const current = awaited.find(isOfOp) ?? (await recordedChannels(service, view)).find(isOfOp);
   return current !== undefined && current !== promise;
 }
 
 /** The channels of the waits that have ended. A node cannot read them behind a codec. */
-async function recordedChannels(service: Service, { state, run, space }: Seen): Promise<string[]> {
+async function recordedChannels(service: StateApi, { state, run, space }: RunView): Promise<string[]> {
   if (run === undefined) return [];
   const { journal } = await readOutline(service, state, run, {});
   return journal.flatMap(({ is }) => {

@@ -8,14 +8,14 @@ import { pageMax } from "../../protocol/paths.js";
 import type { Holder } from "../format/run.js";
 import { terminatingReason } from "../format/pauses.js";
 import type { RunOut, RunProblemOut, RunStatus, RunSummaryOut } from "../../protocol/runs.js";
-import { isEnd, summaryOf, valuesOf, type Seen } from "../views/summary.js";
+import { isEnd, summaryOf, valuesOf, type RunView } from "../views/summary.js";
 import { nowOf, type Page } from "../views/timeline.js";
 import { heldSignals } from "../views/unread.js";
 import { mayBeStuck } from "../views/waiting.js";
 import { withHistory } from "./history.js";
 import { readLimit } from "./place.js";
-import type { Service } from "./service.js";
-import { get, seeRun, withInput, workersOf } from "./states.js";
+import type { StateApi } from "./service.js";
+import { get, loadRun, withInput, workersOf } from "./states.js";
 
 /** A wait for a status also ends when the run ends or is paused. */
 export interface Wait {
@@ -28,23 +28,26 @@ export interface Wait {
 export type RunValues = "full" | "none";
 
 /** @throws `not_found` */
-export async function readRun(service: Service, id: string, values?: RunValues): Promise<RunOut> {
-  return runOut(service, await seeRun(service, id), values);
+export async function readRun(service: StateApi, id: string, values?: RunValues): Promise<RunOut> {
+  return runOut(service, await loadRun(service, id), values);
 }
 
-export async function runOut(service: Service, found: Seen, values: RunValues = "full"): Promise<RunOut> {
-  const seen = values === "none" ? found : await withHistory(service, await withInput(service, found));
-  const { Input, Output, Loops, ...others } = valuesOf(seen);
+export async function runOut(service: StateApi, found: RunView, values: RunValues = "full"): Promise<RunOut> {
+  const view = values === "none" ? found : await withHistory(service, await withInput(service, found));
+  const { Input, Output, Loops, ...others } = valuesOf(view);
   const own = values === "full" && present({ Input, Output, Loops });
-  const { summary, stuck, holder, limit } = await surveyOf(service, seen);
-  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem ?? stuck });
+  const { summary, stuck, holder, limit } = await surveyOf(service, view);
+  const Now = isEnd(view.status) ? [] : nowOf(view, { holder, limit, problem: summary.Problem ?? stuck });
   const worker = holder?.worker !== undefined && { Worker: holder.worker };
-  const unread = await unreadOf(service, seen);
-  const streams = await streamsOf(service, seen);
+  const unread = await unreadOf(service, view);
+  const streams = await streamsOf(service, view);
   return { ...summary, ...(stuck && { Stuck: stuck }), ...own, ...others, ...streams, ...unread, ...worker, Now };
 }
 
-async function unreadOf(service: Service, { state, ownId, run, done, status }: Seen): Promise<Pick<RunOut, "Unread">> {
+async function unreadOf(
+  service: StateApi,
+  { state, ownId, run, done, status }: RunView,
+): Promise<Pick<RunOut, "Unread">> {
   if (!isEnd(status) || run?.task) return {};
   const counts = new Map<string, number>();
   const add = (name: string, count: number) => counts.set(name, (counts.get(name) ?? 0) + count);
@@ -54,7 +57,7 @@ async function unreadOf(service: Service, { state, ownId, run, done, status }: S
   return counts.size > 0 ? { Unread: Object.fromEntries(counts) } : {};
 }
 
-async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<RunOut, "Streams">> {
+async function streamsOf(service: StateApi, { state, run }: RunView): Promise<Pick<RunOut, "Streams">> {
   if (run?.streams === undefined) return {};
   const lengths = new Map(Object.entries(run.streams));
   for (const [name, known] of Object.entries(run.publishing?.open ?? {}))
@@ -64,20 +67,20 @@ async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<R
 
 /** What a node knows of a run besides its state. */
 export async function surveyOf(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
 ): Promise<{
   summary: RunSummaryOut;
   stuck: RunProblemOut | undefined;
   holder: Holder | undefined;
   limit: Page["limit"];
 }> {
-  const { status, state } = seen;
+  const { status, state } = view;
   const isDue = status === "pending" || status === "running";
   const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
   const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
-  const limit = await readLimit(service, seen);
-  const summary = summaryOf(seen, workers);
+  const limit = await readLimit(service, view);
+  const summary = summaryOf(view, workers);
   const stuck = !summary.Problem && mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined;
   return { summary: { ...summary, ...(limit && { Limit: limit.out }) }, stuck, holder, limit };
 }

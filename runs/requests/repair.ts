@@ -9,10 +9,10 @@ import type { PatchBody } from "../../protocol/requests.js";
 import { shortened } from "../format/shorten.js";
 import { isEnvelope } from "../format/run.js";
 import type { RetryOut } from "../../protocol/runs.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 import { isRepeated, writeChange } from "./change.js";
-import type { Service } from "./service.js";
-import { apart, decode, encode, getChannel, unless, withRun } from "./states.js";
+import type { StateApi } from "./service.js";
+import { apart, decode, encode, getChannel, ignoring, withRun } from "./states.js";
 
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;
@@ -53,12 +53,12 @@ export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effec
   };
 }
 
-export function newRepair(service: Service, what: NewRepair["what"], { by, reason }: RepairOptions): NewRepair {
+export function newRepair(service: StateApi, what: NewRepair["what"], { by, reason }: RepairOptions): NewRepair {
   return { what, t: Math.floor(service.nowMs()), by, reason: reason && shortened(reason, repairsMax.reasonLength) };
 }
 
 /** @param what the beginning of a sentence. @throws `not_ready` */
-export async function checkCluster(service: Service, what: string): Promise<void> {
+export async function checkCluster(service: StateApi, what: string): Promise<void> {
   if (!(await service.has("atomicChanges")))
     throw service.error("not_ready", `${what} when the cluster version is 3 or higher.`);
 }
@@ -69,16 +69,16 @@ export async function checkCluster(service: Service, what: string): Promise<void
  * @param act `looks` counts its calls from 1
  */
 export function withRepairedRun(
-  service: Service,
+  service: StateApi,
   id: string,
   { isDryRun, requestId }: RepairOptions,
-  act: (seen: Seen, looks: number) => Promise<Effects>,
+  act: (view: RunView, looks: number) => Promise<Effects>,
 ): Promise<Effects> {
   let looks = 0;
-  const tried = (seen: Seen) =>
-    act(seen, ++looks).catch(async (error: unknown) => {
-      unless("ended", "not_failed", "bad_request", "too_large", "busy")(error);
-      if (!isDryRun && (await isRepeated(service, seen.state, requestId))) return {};
+  const tried = (view: RunView) =>
+    act(view, ++looks).catch(async (error: unknown) => {
+      ignoring("ended", "not_failed", "bad_request", "too_large", "busy")(error);
+      if (!isDryRun && (await isRepeated(service, view.state, requestId))) return {};
       throw error;
     });
   return withRun(service, id, tried, { holder: true });
@@ -89,9 +89,9 @@ const parallelMax = 16;
 
 /** Does the work for each item, a few at a time, and each with memory of its own. */
 export async function inGroups<Item, T>(
-  service: Service,
+  service: StateApi,
   items: readonly Item[],
-  work: (own: Service, item: Item) => Promise<T>,
+  work: (own: StateApi, item: Item) => Promise<T>,
 ): Promise<T[]> {
   const results: T[] = [];
   for (let at = 0; at < items.length; at += parallelMax) {
@@ -101,11 +101,11 @@ export async function inGroups<Item, T>(
   return results;
 }
 
-async function readLog(service: Service, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
+async function readLog(service: StateApi, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
   return logIn((await getChannel(service, repairsChannel(ID), { value: true }))?.Value, Life);
 }
 
-export async function readRepairs(service: Service, state: StateOut): Promise<Repair[]> {
+export async function readRepairs(service: StateApi, state: StateOut): Promise<Repair[]> {
   const { repairs } = await readLog(service, state);
   // A run can outlive the key with which one of its repairs was written.
   const notes = await Promise.all(repairs.map((one) => decode(service, one.notes).catch(() => null)));
@@ -114,7 +114,7 @@ export async function readRepairs(service: Service, state: StateOut): Promise<Re
 
 /** Adds the record of a repair to its write. That must name the version of `state`, so that no other record is lost. */
 export async function recorded(
-  service: Service,
+  service: StateApi,
   state: StateOut,
   body: PatchBody,
   { what, t, ...others }: NewRepair,
@@ -131,8 +131,8 @@ export async function recorded(
 
 /** Changes the run as it was read, and keeps its selects. @throws `version_mismatch` */
 export async function amend(
-  service: Service,
-  { state }: Seen,
+  service: StateApi,
+  { state }: RunView,
   { data, patch, repair }: Amendment & { readonly repair: NewRepair },
   requestId: string | undefined,
 ): Promise<PutAnswerOut> {

@@ -6,7 +6,7 @@ import { inVersion, stepOf, withTimeoutOfDefinition } from "../rules/rewind/data
 import { pointFor } from "../rules/rewind/rewind.js";
 import { startSelect, type StoredData } from "../format/run.js";
 import type { RetryOut } from "../../protocol/runs.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import {
   amend,
@@ -19,7 +19,7 @@ import {
 } from "./repair.js";
 import { planRewind } from "./rewind/plan.js";
 import { carryOut } from "./rewind/rewind.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { checkReadable } from "./states.js";
 
 export interface ResetOptions extends RewindOptions {
@@ -32,23 +32,23 @@ export interface ResetOptions extends RewindOptions {
 const missesMax = 6;
 
 /** @throws `not_found`, `not_ready`, `encoded`, `bad_request`, `too_large`, `busy` */
-export async function reset(service: Service, id: string, given: ResetOptions): Promise<RetryOut> {
+export async function reset(service: StateApi, id: string, given: ResetOptions): Promise<RetryOut> {
   await checkCluster(service, "A run can be reset");
   const options = { ...given, requestId: requestIdFor("reset", given.requestId) };
-  const effects = await withRepairedRun(service, id, options, async (seen, looks) => {
+  const effects = await withRepairedRun(service, id, options, async (view, looks) => {
     if (looks > missesMax)
       throw service.error("busy", `${id} keeps changing. Pause it first: the reset ends the pause.`);
-    checkReadable(service, seen);
-    const { state, run } = seen;
+    checkReadable(service, view);
+    const { state, run } = view;
     if (run === undefined) throw service.error("bad_request", `${id} has kept no journal for a reset. Start it again.`);
     const from = pointFor(run, options);
     if (from === undefined)
       throw service.error("bad_request", 'A reset needs From: the name of a step, an Op of the timeline, or "start".');
     const request = { verb: "reset", from, dropsSignals: options.dropsSignals } as const;
-    const plan = await planRewind(service, seen, { ...run, begun: begunSteps(state, run, from) }, request);
+    const plan = await planRewind(service, view, { ...run, begun: begunSteps(state, run, from) }, request);
     const isWaiting =
       run.journal?.length === 0 && state.Selects.some(({ ID, Result }) => ID === startSelect && !Result);
-    if (isWaiting && !run.gaps) return moveWaiting(service, seen, run, options);
+    if (isWaiting && !run.gaps) return moveWaiting(service, view, run, options);
     const repair = { ...newRepair(service, "reset", options), step: stepOf(plan), version: options.version };
     return (await carryOut(service, plan, { ...options, repair })) ?? {};
   });
@@ -56,13 +56,13 @@ export async function reset(service: Service, id: string, given: ResetOptions): 
 }
 
 /** A run that waits for its start keeps its time, and its place in a queue. */
-async function moveWaiting(service: Service, seen: Seen, run: StoredData, options: ResetOptions): Promise<Effects> {
+async function moveWaiting(service: StateApi, view: RunView, run: StoredData, options: ResetOptions): Promise<Effects> {
   const { version, isDryRun, requestId } = options;
   const repair = { ...newRepair(service, "reset", options), step: startSelect, version };
   const moved = inVersion(run, run, version);
   // Its first worker replaces the timeout, which began with its start.
   const data =
     moved.version === run.version ? moved : { ...withTimeoutOfDefinition(moved, true), timeoutMs: run.timeoutMs };
-  if (!isDryRun) await amend(service, seen, { data, patch: {}, repair }, requestId);
+  if (!isDryRun) await amend(service, view, { data, patch: {}, repair }, requestId);
   return {};
 }

@@ -8,33 +8,33 @@ import { pageMax, statePath } from "../../protocol/paths.js";
 import type { PutBody } from "../../protocol/requests.js";
 import { cutShortText } from "../rules/rewind/risks.js";
 import { marks } from "../format/run.js";
-import { isOwing, type Seen } from "../views/summary.js";
+import { isOwing, type RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
 import { debtorBelow } from "./rewind/descendants.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { forgetInSteps } from "./earlier/several-requests.js";
-import { create, hasEnded, journalPages, lockEnded, patchState, seeRun, unless, withRun } from "./states.js";
+import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
 
 /** Creates a run, also in place of one that has ended. @returns false if the ID is in use. @throws `owed` */
 export async function restart(
-  service: Service,
+  service: StateApi,
   id: string,
   body: PutBody,
   warn: (text: string) => void,
 ): Promise<boolean> {
   if (!(await service.has("atomicChanges")))
     return (await create(service, id, body)) || ((await forgetInSteps(service, id)) && create(service, id, body));
-  const old = await seeRun(service, id).catch(unless("not_found"));
+  const old = await loadRun(service, id).catch(ignoring("not_found"));
   if (old === undefined || !hasEnded(old)) return create(service, id, body);
   const fields = await replacing(service, old);
   // The read fails only if somebody else has changed the run meanwhile.
-  const isCutShort = await wasCutShort(service, old).catch(unless("version_mismatch", "not_found"));
+  const isCutShort = await wasCutShort(service, old).catch(ignoring("version_mismatch", "not_found"));
   if (isCutShort) warn(`${cutShortText(id)} The restart does that work again.`);
   return create(service, id, { ...body, ...fields });
 }
 
 /** Whether the run was terminated during its compensations. Their mark is among the last entries. */
-async function wasCutShort(service: Service, { state, status, run }: Seen): Promise<boolean> {
+async function wasCutShort(service: StateApi, { state, status, run }: RunView): Promise<boolean> {
   if (status !== "terminated" || run === undefined) return false;
   const entries = [...(run.journal ?? [])];
   const from = Math.max(0, (state.JournalLength ?? 0) - pageMax);
@@ -43,42 +43,44 @@ async function wasCutShort(service: Service, { state, status, run }: Seen): Prom
 }
 
 /** Only a run that has ended with an error and may have started others costs a request. @throws `owed` */
-async function checkDebtsBelow(service: Service, seen: Seen): Promise<void> {
-  const { state, status, run } = seen;
+async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> {
+  const { state, status, run } = view;
   if (status === "completed" || run === undefined) return;
   const mayHaveChildren = run.journal?.some((entry) => entry.child ?? readAs(entry, "loop")) ?? true;
   if (!(mayHaveChildren || run.loops) || !(await service.has("debts"))) return;
-  const debtor = await debtorBelow(service, seen);
+  const debtor = await debtorBelow(service, view);
   if (debtor === undefined) return;
   const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
   throw service.error("owed", `${why} Retry ${debtor} first, or undo its work by hand and delete it.`);
 }
 
 /** The fields with which a PUT replaces this run, which has ended. @throws `owed` */
-export async function replacing(service: Service, seen: Seen): Promise<PutBody> {
-  const { state, done } = seen;
+export async function replacing(service: StateApi, view: RunView): Promise<PutBody> {
+  const { state, done } = view;
   // The engine refuses by the label, which an older worker may have left out.
-  if (isOwing(seen) && (await service.has("debts"))) throw service.error("owed", `${owedText(state.ID)}.`);
-  await checkDebtsBelow(service, seen);
+  if (isOwing(view) && (await service.has("debts"))) throw service.error("owed", `${owedText(state.ID)}.`);
+  await checkDebtsBelow(service, view);
   // In rare cases a lease, a pause or a last result keeps the state open. Only then a restart takes a second entry.
   if (state.Status !== "done" && state.Status !== "failed") {
     // A codec may hide whether it has failed. Then the new run inherits its signals, so that none is lost.
     const end = { Force: true, Failed: done === undefined || done.failed };
-    await writeChange(service, state, end, { ifVersion: state.Version }).catch(unless("version_mismatch", "not_found"));
+    await writeChange(service, state, end, { ifVersion: state.Version }).catch(
+      ignoring("version_mismatch", "not_found"),
+    );
   }
   // A run of cluster version 1 does not own its channels.
   return { IfEnded: "replace", Reopen: ownChannels(state.ID) };
 }
 
 /** Deletes a run that has ended, if it meets the condition. */
-export async function forget(service: Service, id: string, isOver: (seen: Seen) => boolean): Promise<void> {
+export async function forget(service: StateApi, id: string, isOver: (view: RunView) => boolean): Promise<void> {
   if (!(await service.has("atomicChanges"))) return void (await forgetInSteps(service, id, isOver));
-  const remove = async (seen: Seen) => {
-    if (!isOver(seen)) return;
+  const remove = async (view: RunView) => {
+    if (!isOver(view)) return;
     // A DELETE cannot name a life, so the lock spares a new run. Only channels that the run owns go with it.
-    const { Lock, Life } = await lockEnded(service, seen.state);
+    const { Lock, Life } = await lockEnded(service, view.state);
     if (Life === undefined) await patchState(service, id, { Lock, Hold: true, Own: ownChannels(id) });
     await service.request({ method: "DELETE", path: statePath(id), lock: Lock });
   };
-  await withRun(service, id, remove).catch(unless("not_found"));
+  await withRun(service, id, remove).catch(ignoring("not_found"));
 }

@@ -6,24 +6,24 @@ import type { RetryOut } from "../../protocol/runs.js";
 import { isRepeated, requestIdFor } from "./change.js";
 import { amend, newRepair, repairOut, withRepairedRun } from "./repair.js";
 import type { RepairOptions } from "./repair.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { endedError, hasEnded, resume } from "./states.js";
 
 const forgetsWayOut =
   "If the bug has passed a catch or finally, the run forgets their steps and may execute them again. If they have undone earlier work, reset the run instead.";
 
 /** @throws `not_found`, `ended`, `busy` */
-export async function resumeRun(service: Service, id: string, given: RepairOptions = {}): Promise<RetryOut> {
+export async function resumeRun(service: StateApi, id: string, given: RepairOptions = {}): Promise<RetryOut> {
   const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("resume", given.requestId) };
-  const effects = await withRepairedRun(service, id, options, async (seen) => {
-    const { state, status } = seen;
-    if (hasEnded(seen)) throw endedError(service, seen);
+  const effects = await withRepairedRun(service, id, options, async (view) => {
+    const { state, status } = view;
+    if (hasEnded(view)) throw endedError(service, view);
     if (state.PausedReason === terminatingReason)
       throw service.error("ended", `${id} is being terminated. Repeat the termination to finish it.`);
     if (status !== "paused") return { Resumed: await isRepeated(service, state, options.requestId) };
     const repair = newRepair(service, "resume", options);
-    if (options.isDryRun) return seen.run?.threw ? { Warnings: [forgetsWayOut] } : {};
-    if (await service.has("atomicChanges")) await amend(service, seen, { patch: {}, repair }, options.requestId);
+    if (options.isDryRun) return view.run?.threw ? { Warnings: [forgetsWayOut] } : {};
+    if (await service.has("atomicChanges")) await amend(service, view, { patch: {}, repair }, options.requestId);
     else await resume(service, id, options.requestId);
     return {};
   });

@@ -41,7 +41,7 @@ export interface GrowingIndex extends JournalIndex {
 /** The least recently used first: journal-index.ts. */
 export type JournalIndexes = Map<string, GrowingIndex>;
 
-export interface Service {
+export interface StateApi {
   /** @returns the body of the answer. @throws an error with the `code` and the `details` of the problem document */
   request<T>(request: Request): Promise<T>;
   /** Whether the cluster has a feature. Just after its version has risen, the answer can still be false. */
@@ -78,7 +78,7 @@ export interface Service {
    */
   reserve?(id: string, bytes: number): Promise<void>;
   /** Runs `work` with memory of its own, which is free again afterwards. The caller keeps no run meanwhile. */
-  apart?<T>(work: (service: Service) => Promise<T>): Promise<T>;
+  apart?<T>(work: (service: StateApi) => Promise<T>): Promise<T>;
   /** The offset of the next value of a stream that has at least `known` values. */
   streamLength?(id: string, name: string, known: number): Promise<number>;
 }

@@ -20,7 +20,7 @@ import {
   withOutcome,
   type Target,
 } from "../rules/settle.js";
-import { isOwing, type Seen } from "../views/summary.js";
+import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
 import {
@@ -36,7 +36,7 @@ import {
 import { planRetry } from "./retry.js";
 import { keptChildren } from "./rewind/children.js";
 import { carryOut } from "./rewind/rewind.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { checkReadable, encodeLike, encodeShared, hasEnded, staysOpen } from "./states.js";
 
 export interface SettleOptions extends Omit<RewindOptions, "dropsSignals"> {
@@ -48,57 +48,57 @@ export interface SettleOptions extends Omit<RewindOptions, "dropsSignals"> {
 const mayHaveEffect = "An attempt that has begun may still have its effect. Settling does not undo it.";
 
 /** @throws `not_found`, `not_ready`, `ended`, `encoded`, `bad_request`, `too_large`, `busy` */
-export async function settle(service: Service, id: string, given: SettleOptions): Promise<RetryOut> {
+export async function settle(service: StateApi, id: string, given: SettleOptions): Promise<RetryOut> {
   await checkCluster(service, "A step can be settled");
   const asked = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
-  const effects = await withRepairedRun(service, id, asked, async (seen) => {
-    const options = { ...asked, outcome: await outcomeFor(service, seen, asked.outcome) };
-    const { run, done, status } = seen;
-    checkReadable(service, seen);
-    if (run && !hasEnded(seen)) {
-      const target = await openTarget(service, seen, run, options);
+  const effects = await withRepairedRun(service, id, asked, async (view) => {
+    const options = { ...asked, outcome: await outcomeFor(service, view, asked.outcome) };
+    const { run, done, status } = view;
+    checkReadable(service, view);
+    if (run && !hasEnded(view)) {
+      const target = await openTarget(service, view, run, options);
       if (target === undefined) return {};
-      if (target.child === undefined) return settleStep(service, seen, run, target, options);
-      return settleCall(service, seen, target, options);
+      if (target.child === undefined) return settleStep(service, view, run, target, options);
+      return settleCall(service, view, target, options);
     }
-    if (done && (done.failed ?? isOwing(seen))) return settleFailed(service, seen, done, options);
-    const target = abortedTarget(seen, options.step);
+    if (done && (done.failed ?? isOwing(view))) return settleFailed(service, view, done, options);
+    const target = abortedTarget(view, options.step);
     const warning = `${id} stays cancelled. It gets the outcome when a retry of its caller lets it continue.`;
-    if (target) return keepOutcome(service, seen, { target, warning }, options);
+    if (target) return keepOutcome(service, view, { target, warning }, options);
     throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
   });
   return repairOut(id, asked, effects);
 }
 
 /** A run without an envelope gets an encoded value. Its code is in a language that has no dates of this form. */
-async function outcomeFor(service: Service, { state }: Seen, outcome: Completion): Promise<Completion> {
+async function outcomeFor(service: StateApi, { state }: RunView, outcome: Completion): Promise<Completion> {
   if (!service.codec?.coversAll || !staysOpen(service, state)) return outcome;
   return (await encodeShared(service, { ...outcome, dates: undefined })) as Completion;
 }
 
 async function settleStep(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   run: StoredData,
   target: Target,
   options: SettleOptions,
 ): Promise<Effects> {
-  const { state } = seen;
-  const Settled = settledOut(seen, target);
-  const effects = { Settled, Again: interruptedBy(service, seen, run, target), Warnings: [mayHaveEffect] };
+  const { state } = view;
+  const Settled = settledOut(view, target);
+  const effects = { Settled, Again: interruptedBy(service, view, run, target), Warnings: [mayHaveEffect] };
   if (options.isDryRun) return effects;
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const interrupted = state.Holder && { interrupted: `${repair.step} was settled by hand` };
   const settled = withOutcome({ ...inNextTurn(state, run), ...interrupted }, target, options.outcome, repair.t);
   const sleepers = sleepersOf(state, run).filter(({ op }) => op === target.op);
   const amendment = { data: settled, ...awakened(state, settled, sleepers), repair };
-  return isAfter(await amend(service, seen, amendment, options.requestId), state) ? effects : {};
+  return isAfter(await amend(service, view, amendment, options.requestId), state) ? effects : {};
 }
 
 /** The caller gets the result like any other, so a worker that holds it can go on. */
-async function settleCall(service: Service, seen: Seen, target: Target, options: SettleOptions): Promise<Effects> {
-  const { state, space } = seen;
-  const Settled = settledOut(seen, target);
+async function settleCall(service: StateApi, view: RunView, target: Target, options: SettleOptions): Promise<Effects> {
+  const { state, space } = view;
+  const Settled = settledOut(view, target);
   const effects = { Settled, Warnings: [mayHaveEffect] };
   if (options.isDryRun) return effects;
   const task = `${space}${target.child}`;
@@ -107,22 +107,22 @@ async function settleCall(service: Service, seen: Seen, target: Target, options:
     { Chan: cancelChannel(task), Value: `its call was settled by ${options.by ?? "hand"}`, IfOpen: true },
   ];
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
-  return isAfter(await amend(service, seen, { patch: { Close }, repair }, options.requestId), state) ? effects : {};
+  return isAfter(await amend(service, view, { patch: { Close }, repair }, options.requestId), state) ? effects : {};
 }
 
 /** Undefined for a repeated request. @throws `bad_request`; `lock_error`, which leads to another look */
 async function openTarget(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   run: StoredData,
   { step, requestId }: SettleOptions,
 ): Promise<Target | undefined> {
-  const { state } = seen;
+  const { state } = view;
   // Only a call needs the journal, and a busy run would change while that is read.
   const hasCalls = state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => resultOwner(Chan)));
   const data = hasCalls || run.task ? await readOutline(service, state, run, {}) : readData(run);
-  const target = chooseTarget(seen, openTargets(seen, data, step), step);
-  const objection = typeof target === "string" ? target : objectionToCall(seen, target);
+  const target = chooseTarget(view, openTargets(view, data, step), step);
+  const objection = typeof target === "string" ? target : objectionToCall(view, target);
   if (objection === undefined) return target as Target;
   if (!isUnreported(state, run)) throw service.error("bad_request", objection);
   if (await isRepeated(service, state, requestId)) return undefined;
@@ -130,7 +130,7 @@ async function openTarget(
 }
 
 /** The other steps that lose their attempt with the lease. @throws `busy` if one of them has no further attempt */
-function interruptedBy(service: Service, { state }: Seen, run: StoredData, target: Target): AgainOut[] {
+function interruptedBy(service: StateApi, { state }: RunView, run: StoredData, target: Target): AgainOut[] {
   if (state.Holder === undefined) return [];
   const single = run.ended?.find((entry) => entry.op !== target.op && errorOf(entry)?.code === "worker_died");
   if (single) {
@@ -144,18 +144,23 @@ function interruptedBy(service: Service, { state }: Seen, run: StoredData, targe
 }
 
 /** It is a retry in which one failure gets the outcome, and does not run again. */
-async function settleFailed(service: Service, seen: Seen, done: DoneData, options: SettleOptions): Promise<Effects> {
-  const { state, space } = seen;
+async function settleFailed(
+  service: StateApi,
+  view: RunView,
+  done: DoneData,
+  options: SettleOptions,
+): Promise<Effects> {
+  const { state, space } = view;
   const { step, outcome } = options;
-  const failed = await planRetry(service, seen, done, { verb: "settle" });
+  const failed = await planRetry(service, view, done, { verb: "settle" });
   if (failed.startsOver) {
     const why = `${state.ID} has compensated its earlier steps, so it cannot continue behind ${JSON.stringify(step)}.`;
     throw service.error("bad_request", `${why} Retry it to start again.`);
   }
-  const target = chooseTarget(seen, failedTargets(failed), step);
+  const target = chooseTarget(view, failedTargets(failed), step);
   if (typeof target === "string") throw service.error("bad_request", target);
   await checkCall(service, failed, target);
-  const Settled = settledOut(seen, target);
+  const Settled = settledOut(view, target);
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const { child } = target;
   const settled = child === undefined ? undefined : { child, result: await resultOf(service, space + child, outcome) };
@@ -163,7 +168,7 @@ async function settleFailed(service: Service, seen: Seen, done: DoneData, option
   const other = settled || options.isForced ? undefined : abortedAgain(plan).find(({ once }) => once);
   if (other) {
     const warning = `${state.ID} stays failed until you settle operation ${other.op} too, or retry it with "force".`;
-    return keepOutcome(service, seen, { target, warning }, options);
+    return keepOutcome(service, view, { target, warning }, options);
   }
   const effects = await carryOut(service, plan, { ...options, repair, settled });
   if (effects === undefined) return {};
@@ -172,7 +177,7 @@ async function settleFailed(service: Service, seen: Seen, done: DoneData, option
 }
 
 /** @throws `bad_request` for the call of a workflow that can still give its own outcome */
-async function checkCall(service: Service, plan: Rewind, target: Target): Promise<void> {
+async function checkCall(service: StateApi, plan: Rewind, target: Target): Promise<void> {
   const objection = objectionToCall(plan.seen, target);
   if (objection === undefined) return;
   const child = (await keptChildren(service, plan)).find(({ id }) => id === target.child);
@@ -181,10 +186,10 @@ async function checkCall(service: Service, plan: Rewind, target: Target): Promis
 }
 
 /** The step with one attempt that the cancellation of this run has aborted, if the user has named one. */
-function abortedTarget(seen: Seen, name: string): Target | undefined {
-  const steps = seen.status === "cancelled" ? (seen.run?.aborted ?? []).filter(({ once }) => once) : [];
+function abortedTarget(view: RunView, name: string): Target | undefined {
+  const steps = view.status === "cancelled" ? (view.run?.aborted ?? []).filter(({ once }) => once) : [];
   const target = chooseTarget(
-    seen,
+    view,
     steps.map(({ op, is }) => ({ op, is, status: "cancelled" })),
     name,
   );
@@ -193,13 +198,13 @@ function abortedTarget(seen: Seen, name: string): Target | undefined {
 
 /** Stores the outcome of a step in a run that has ended. The code gets it when the run continues. */
 async function keepOutcome(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   { target, warning }: { readonly target: Target; readonly warning: string },
   options: SettleOptions,
 ): Promise<Effects> {
-  const { state, done, run } = seen;
-  const effects = { Settled: settledOut(seen, target), Warnings: [mayHaveEffect, warning] };
+  const { state, done, run } = view;
+  const effects = { Settled: settledOut(view, target), Warnings: [mayHaveEffect, warning] };
   if (options.isDryRun || done === undefined || run === undefined) return effects;
   const repair = { ...newRepair(service, "settle", options), step: effects.Settled.Name };
   const Data = await encodeLike(service, state, {
@@ -207,10 +212,10 @@ async function keepOutcome(
     [done.run ? "run" : "ran"]: withOutcome(run, target, options.outcome, repair.t),
   });
   const body = await recorded(service, state, { Data, Force: true, Failed: done.failed }, repair);
-  const answer = await writeChange(service, state, body, { requestId: options.requestId, ifVersion: state.Version });
-  return isAfter(answer, state) ? effects : {};
+  const response = await writeChange(service, state, body, { requestId: options.requestId, ifVersion: state.Version });
+  return isAfter(response, state) ? effects : {};
 }
 
-async function resultOf(service: Service, task: string, outcome: Completion): Promise<CloseItem> {
+async function resultOf(service: StateApi, task: string, outcome: Completion): Promise<CloseItem> {
   return { Chan: resultChannel(task), Value: await encodeShared(service, outcome) };
 }

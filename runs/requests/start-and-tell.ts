@@ -6,16 +6,16 @@
 import type { PutAnswerOut, ResultOut } from "../../protocol/responses.js";
 import { inboxChannel, inboxPrefix } from "../../protocol/names.js";
 import { statePath } from "../../protocol/paths.js";
-import { lettersMax } from "../format/run.js";
+import { unreadSignalsMax } from "../format/run.js";
 import { firstState } from "../format/start.js";
-import { see, type Seen } from "../views/summary.js";
+import { viewOf, type RunView } from "../views/summary.js";
 import { signalsIn } from "../views/unread.js";
 import { requestIdFor } from "./change.js";
 import { replacing } from "./restart.js";
-import type { Service } from "./service.js";
+import type { StateApi } from "./service.js";
 import { startAndTellInRounds } from "./earlier/several-requests.js";
 import { taken } from "./start.js";
-import { encodeShared, endedForSender, hasEnded, seeState, stateOf, unless } from "./states.js";
+import { encodeShared, endedForSender, hasEnded, seeState, stateOf, ignoring } from "./states.js";
 import { stamped, type StartAndTell } from "./tell.js";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
@@ -25,29 +25,29 @@ const triesMax = 50;
  * @returns whether this request has created the run
  * @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
-export async function startAndTell(service: Service, call: StartAndTell): Promise<boolean> {
+export async function startAndTell(service: StateApi, call: StartAndTell): Promise<boolean> {
   if (!(await service.has("atomicChanges"))) return startAndTellInRounds(service, call);
   const { id } = call.run;
   for (let tries = 0; tries < triesMax; tries++) {
     const ended = await endedRun(service, id);
-    const answer = await send(service, call, call.ifEnded && ended).catch(unless("ended", "version_mismatch"));
-    if (answer) return answer.Created === true;
+    const response = await send(service, call, call.ifEnded && ended).catch(ignoring("ended", "version_mismatch"));
+    if (response) return response.Created === true;
     if (call.ifEnded !== "restart") throw await endedForSender(service, id);
   }
   throw service.error("busy", `Others keep changing ${id}.`);
 }
 
 /** Undefined if the run is open or missing. @throws `exists` */
-async function endedRun(service: Service, id: string): Promise<Seen | undefined> {
+async function endedRun(service: StateApi, id: string): Promise<RunView | undefined> {
   const state = await stateOf(service, id);
   if (state === undefined) return undefined;
   // The sender needs no codec for the data of the run.
-  const seen = await seeState(service, state).catch(() => see(state));
-  if (seen === undefined) throw taken(service, id, "is not a run");
-  return hasEnded(seen) ? seen : undefined;
+  const view = await seeState(service, state).catch(() => viewOf(state));
+  if (view === undefined) throw taken(service, id, "is not a run");
+  return hasEnded(view) ? view : undefined;
 }
 
-async function send(service: Service, call: StartAndTell, replaced: Seen | undefined): Promise<PutAnswerOut> {
+async function send(service: StateApi, call: StartAndTell, replaced: RunView | undefined): Promise<PutAnswerOut> {
   const { run, inbox, callback } = call;
   const Chan = inboxChannel(run.id, inbox);
   const received = replaced ? unreadIn(replaced) : [];
@@ -57,7 +57,7 @@ async function send(service: Service, call: StartAndTell, replaced: Seen | undef
       await encodeShared(service, received.length > 0 ? { ...run.data, received } : run.data),
       callback,
     ),
-    Send: { Chan, Data: await encodeShared(service, stamped(service, call)), Buffer: lettersMax },
+    Send: { Chan, Data: await encodeShared(service, stamped(service, call)), Buffer: unreadSignalsMax },
     ...(replaced && { ...(await replacing(service, replaced)), Inherit: inboxPrefix(run.id) }),
   };
   // The signals in the data of a run are handed on only if that data is still the same.
@@ -68,6 +68,6 @@ async function send(service: Service, call: StartAndTell, replaced: Seen | undef
 }
 
 /** Signals that had left their inboxes when the run failed, and that its code did not get. */
-function unreadIn({ status, run, ownId }: Seen): ResultOut[] {
+function unreadIn({ status, run, ownId }: RunView): ResultOut[] {
   return status === "failed" ? signalsIn(ownId, run?.received) : [];
 }

@@ -6,7 +6,7 @@ import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { forNewWorkers } from "../format/format.js";
 import { hasForm, withoutKey } from "../../protocol/large-values.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { idBytesMax, isProcessName, runId, typeOf } from "../../protocol/names.js";
+import { idBytesMax, isWorkflowName, runId, typeOf } from "../../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../format/run.js";
 import type { RunOut, StartBody } from "../../protocol/runs.js";
 import {
@@ -21,8 +21,8 @@ import {
 import { inputOf } from "../views/summary.js";
 import { predicted } from "./definitions.js";
 import { readRun } from "./read.js";
-import type { Service } from "./service.js";
-import { create, encodeShared, seeRun, withInput } from "./states.js";
+import type { StateApi } from "./service.js";
+import { create, encodeShared, loadRun, withInput } from "./states.js";
 
 export interface Start extends StartBody {
   readonly StartAt?: number | undefined;
@@ -33,7 +33,7 @@ export interface Start extends StartBody {
 
 /** @throws `bad_id`; `exists` if the run exists with another input */
 export async function startRun(
-  service: Service,
+  service: StateApi,
   id: string,
   start: Start,
 ): Promise<{ isCreated: boolean; run: RunOut }> {
@@ -42,10 +42,10 @@ export async function startRun(
   const state = firstState(run, await encodeShared(service, run.data), start.Callback);
   const isCreated = await create(service, id, state, start.requestId);
   if (!isCreated) {
-    const seen = await seeRun(service, id).catch((error: unknown) => {
+    const view = await loadRun(service, id).catch((error: unknown) => {
       throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
     });
-    const { run: known, done } = await withInput(service, seen);
+    const { run: known, done } = await withInput(service, view);
     // Its schema may have changed the input, and an SDK stores no request.
     const proofs = [(known ?? done)?.request, known && fingerprint(canonical(inputOf(known)))].filter(Boolean);
     if (proofs.length > 0 && !proofs.includes(request)) throw taken(service, id, "was started with another input");
@@ -54,7 +54,7 @@ export async function startRun(
 }
 
 /** @throws `bad_id`, `bad_request`, `too_large` */
-export function newRun(service: Service, id: string, start: Start): Promise<NewRun> {
+export function newRun(service: StateApi, id: string, start: Start): Promise<NewRun> {
   const { Input, StartAt, Labels: labels, Priority: priority } = start;
   const data = { ...dataOf(service, checkId(service, id), start), request: fingerprint(canonical(Input)) };
   const open = withDefaults(data, { timeout: start.Timeout, priority });
@@ -62,20 +62,20 @@ export function newRun(service: Service, id: string, start: Start): Promise<NewR
 }
 
 /** @returns the name of its workflow or queue. @throws `bad_id` */
-export function checkId(service: Service, id: string): string {
+export function checkId(service: StateApi, id: string): string {
   const own = splitId(id).id;
   const name = typeOf(own);
-  if (isProcessName(name) && runId(name, own.slice(name.length + 1)) === own) return name;
+  if (isWorkflowName(name) && runId(name, own.slice(name.length + 1)) === own) return name;
   const rule = `The ID of a run is a type, a slash and a key, such as order/17, with at most ${idBytesMax} bytes`;
   throw service.error("bad_id", `${rule}. A type has letters, digits, dots, dashes and underscores.`);
 }
 
-export function taken(service: Service, id: string, why: string): Error {
+export function taken(service: StateApi, id: string, why: string): Error {
   return service.error("exists", `${JSON.stringify(id)} exists, and ${why}.`);
 }
 
 function dataOf(
-  service: Service,
+  service: StateApi,
   name: string,
   { Input, Activity, CodeVersion, Timeout, Headers = {} }: Start,
 ): RunningData {

@@ -10,8 +10,8 @@ import type { PatchBody } from "../../protocol/requests.js";
 import { isEnvelope, type JournalEntry } from "../format/run.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { inputKey, valueIn } from "../format/spill.js";
-import { isEnd, see, type Seen } from "../views/summary.js";
-import type { Request, Service } from "./service.js";
+import { isEnd, viewOf, type RunView } from "../views/summary.js";
+import type { Request, StateApi } from "./service.js";
 import { channelPath, pageMax, statePath } from "../../protocol/paths.js";
 
 /** How long a change may hold a run. */
@@ -20,27 +20,27 @@ export const holdMs = 10_000;
 export const looksMax = 10;
 
 /** For `catch`: errors with these codes give undefined. A node and a client have different classes of errors. */
-export function unless(...codes: readonly ErrorCode[]): (error: unknown) => undefined {
+export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!codes.includes((error as { readonly code?: ErrorCode } | null)?.code as ErrorCode)) throw error;
   };
 }
 
-/** See {@link Service.apart}. */
-export function apart<T>(service: Service, work: (service: Service) => Promise<T>): Promise<T> {
+/** See {@link StateApi.apart}. */
+export function apart<T>(service: StateApi, work: (service: StateApi) => Promise<T>): Promise<T> {
   return service.apart?.(work) ?? work(service);
 }
 
-export function get<T>(service: Pick<Service, "request">, path: string, query: Request["query"] = {}): Promise<T> {
+export function get<T>(service: Pick<StateApi, "request">, path: string, query: Request["query"] = {}): Promise<T> {
   return service.request<T>({ method: "GET", path, query });
 }
 
-export function stateOf(service: Service, id: string, query?: Request["query"]): Promise<StateOut | undefined> {
-  return get<StateOut>(service, statePath(id), query).catch(unless("not_found"));
+export function stateOf(service: StateApi, id: string, query?: Request["query"]): Promise<StateOut | undefined> {
+  return get<StateOut>(service, statePath(id), query).catch(ignoring("not_found"));
 }
 
 /** @returns false if the state exists */
-export async function create(service: Service, id: string, body: object, requestId?: string): Promise<boolean> {
+export async function create(service: StateApi, id: string, body: object, requestId?: string): Promise<boolean> {
   try {
     await service.request({ method: "PUT", path: statePath(id), body, requestId });
     return true;
@@ -52,7 +52,7 @@ export async function create(service: Service, id: string, body: object, request
 }
 
 /** The data of all states with this prefix. */
-export async function listData(service: Service, prefix: string): Promise<unknown[]> {
+export async function listData(service: StateApi, prefix: string): Promise<unknown[]> {
   const all: unknown[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
     const page: StatesOut = await get(service, "/state", { prefix, data: true, limit: pageMax, cursor });
@@ -62,17 +62,17 @@ export async function listData(service: Service, prefix: string): Promise<unknow
   return all;
 }
 
-export function getChannel(service: Service, chan: string, query?: Request["query"]): Promise<ChannelOut | undefined> {
-  return get<ChannelOut>(service, channelPath(chan), query).catch(unless("not_found"));
+export function getChannel(service: StateApi, chan: string, query?: Request["query"]): Promise<ChannelOut | undefined> {
+  return get<ChannelOut>(service, channelPath(chan), query).catch(ignoring("not_found"));
 }
 
-export function patchState(service: Service, id: string, body: PatchBody): Promise<PutAnswerOut> {
+export function patchState(service: StateApi, id: string, body: PatchBody): Promise<PutAnswerOut> {
   return service.request({ method: "PATCH", path: statePath(id), body });
 }
 
 /** @throws `lock_error` if somebody holds it; `version_mismatch` */
 export function lockState(
-  service: Service,
+  service: StateApi,
   id: string,
   how: { ifVersion?: number; Paused?: true; forMs?: number },
 ): Promise<StateOut & { Lock: string }> {
@@ -85,16 +85,16 @@ export function lockState(
   });
 }
 
-export function unlock(service: Service, id: string, lock: string): Promise<unknown> {
+export function unlock(service: StateApi, id: string, lock: string): Promise<unknown> {
   return service.request({ method: "DELETE", path: statePath(id, "/lock"), lock });
 }
 
-export function resume(service: Service, id: string, requestId?: string): Promise<unknown> {
+export function resume(service: StateApi, id: string, requestId?: string): Promise<unknown> {
   return service.request({ method: "PUT", path: statePath(id, "/resume"), body: {}, requestId });
 }
 
 /** @throws `version_mismatch`, also if a new run has the ID by now, and has reached the same version */
-export async function lockEnded(service: Service, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
+export async function lockEnded(service: StateApi, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
   const held = await lockState(service, ID, { ifVersion: Version, forMs });
   if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
   await unlock(service, ID, held.Lock);
@@ -106,97 +106,97 @@ export function openSelects(selects: StateOut["Selects"]): string[] {
 }
 
 /** Undefined if they are not all known. */
-export async function workersOf(service: Service, prefix: string): Promise<readonly WorkerOut[] | undefined> {
+export async function workersOf(service: StateApi, prefix: string): Promise<readonly WorkerOut[] | undefined> {
   const known = await service.workers?.(prefix);
   return known?.Complete ? known.Workers : undefined;
 }
 
-export function encode(service: Service, value: object): Promise<object> {
+export function encode(service: StateApi, value: object): Promise<object> {
   return service.codec?.encode(value) ?? Promise.resolve(value);
 }
 
-export function encodeShared(service: Service, value: object): Promise<object> {
+export function encodeShared(service: StateApi, value: object): Promise<object> {
   return service.codec?.encodeShared(value) ?? Promise.resolve(value);
 }
 
 /** Encodes the data or the journal that replaces that of `state`, or that a fork copies from it. */
-export function encodeLike(service: Service, state: StateOut, value: object): Promise<object> {
+export function encodeLike(service: StateApi, state: StateOut, value: object): Promise<object> {
   return staysOpen(service, state) ? Promise.resolve(value) : encode(service, value);
 }
 
 /** Whether the run has no envelope and must not get one, because a host or a node may execute it. Its values are encoded singly. */
-export function staysOpen({ codec }: Service, { Data }: StateOut): boolean {
+export function staysOpen({ codec }: StateApi, { Data }: StateOut): boolean {
   if (codec === undefined || isEnvelope(Data) || (isDoneData(Data) && isEnvelope(Data.ran))) return false;
   return codec.coversAll || JSON.stringify(Data).includes(encodedMark);
 }
 
-export function decode(service: Pick<Service, "codec">, value: Json | undefined): Promise<Json | undefined> {
+export function decode(service: Pick<StateApi, "codec">, value: Json | undefined): Promise<Json | undefined> {
   return service.codec?.decode(value) ?? Promise.resolve(value);
 }
 
 // ---------------------------------------------------------------------------------------------------------------- runs
 
 /** Undefined if the state is no run. */
-export async function seeState(service: Service, state: StateOut): Promise<Seen | undefined> {
+export async function seeState(service: StateApi, state: StateOut): Promise<RunView | undefined> {
   const data: unknown = await decode(service, state.Data);
-  return see(
+  return viewOf(
     state,
     isDoneData(data) && isEnvelope(data.ran) ? { ...data, ran: await decode(service, data.ran as never) } : data,
   );
 }
 
 /** @throws `not_found`, also for a state that is no run */
-export async function seeRun(service: Service, id: string, query?: Request["query"]): Promise<Seen> {
+export async function loadRun(service: StateApi, id: string, query?: Request["query"]): Promise<RunView> {
   const state = await stateOf(service, id, query);
-  const seen = state && (await seeState(service, state));
-  if (seen === undefined) throw noRun(service, id, state);
-  return seen;
+  const view = state && (await seeState(service, state));
+  if (view === undefined) throw noRun(service, id, state);
+  return view;
 }
 
 /** Also without its codec: a run that goes on has a select. */
-export function hasEnded({ done, state }: Seen): boolean {
+export function hasEnded({ done, state }: RunView): boolean {
   return done !== undefined || state.Selects.length === 0;
 }
 
-export function endedError(service: Service, { state, status }: Seen): Error {
+export function endedError(service: StateApi, { state, status }: RunView): Error {
   return service.error("ended", `${state.ID} has ended: it is ${status}.`, { Status: status });
 }
 
 /** The error for the sender of a signal or a request. It has no `Status` if the run is gone or open again. */
-export async function endedForSender(service: Service, id: string, message = `${id} has ended.`): Promise<Error> {
-  const state = await stateOf(service, id).catch(unless("forbidden"));
+export async function endedForSender(service: StateApi, id: string, message = `${id} has ended.`): Promise<Error> {
+  const state = await stateOf(service, id).catch(ignoring("forbidden"));
   // The sender needs no codec for the data of the run.
-  const status = state && see(state)?.status;
+  const status = state && viewOf(state)?.status;
   if (status === undefined || !isEnd(status)) return service.error("ended", message);
   const advice = status === "failed" ? " It has failed, and can continue after a retry." : "";
   return service.error("ended", message + advice, { Status: status });
 }
 
 /** @param state that with this ID, if there is one */
-export function noRun(service: Service, id: string, state: StateOut | undefined): Error {
+export function noRun(service: StateApi, id: string, state: StateOut | undefined): Error {
   const name = JSON.stringify(id);
   return service.error("not_found", state ? `The state ${name} is not a run.` : `There is no run ${name}.`);
 }
 
 /** @throws `bad_request` if the SDK keeps the run for itself, and the change would harm a limit or a schedule */
-export function checkChange(service: Pick<Service, "error">, id: string, change: Change): void {
+export function checkChange(service: Pick<StateApi, "error">, id: string, change: Change): void {
   const objection = objectionToChange(id, change);
   if (objection !== undefined) throw service.error("bad_request", objection);
 }
 
 /** @throws `encoded` */
-export function checkReadable(service: Service, { state, codec }: Seen): void {
+export function checkReadable(service: StateApi, { state, codec }: RunView): void {
   if (codec === undefined) return;
   throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. Use a client that has this codec.`);
 }
 
 /** What the readers of a journal need. Without a codec they give the entries as they are stored. */
-export type JournalService = Pick<Service, "request" | "error" | "codec">;
+export type JournalApi = Pick<StateApi, "request" | "error" | "codec">;
 type JournalHead = Pick<StateOut, "ID" | "JournalID" | "JournalLength">;
 
 /** Every journal is loaded through this function. */
 export async function journalPage(
-  service: JournalService,
+  service: JournalApi,
   id: string,
   range: { readonly from: number; readonly limit: number },
 ): Promise<JournalOut & { readonly entries: readonly JournalEntry[] }> {
@@ -210,7 +210,7 @@ export async function journalPage(
  * @throws `version_mismatch` if entries were dropped since
  */
 export async function storedEntries(
-  service: JournalService,
+  service: JournalApi,
   state: JournalHead,
   from: number,
 ): Promise<readonly JournalEntry[]> {
@@ -222,7 +222,7 @@ export async function storedEntries(
 
 /** The journal of a state, page by page. @throws as {@link storedEntries} */
 export async function* journalPages(
-  service: JournalService,
+  service: JournalApi,
   state: JournalHead,
   first = 0,
 ): AsyncGenerator<readonly JournalEntry[]> {
@@ -234,12 +234,12 @@ export async function* journalPages(
 }
 
 /** The run with its input, if that is in its journal. It has none if its worker has just moved that. */
-export async function withInput(service: Service, seen: Seen): Promise<Seen> {
-  const { state, run } = seen;
+export async function withInput(service: StateApi, view: RunView): Promise<RunView> {
+  const { state, run } = view;
   const from = run?.spilled?.[inputKey];
-  if (run === undefined || from === undefined) return seen;
+  if (run === undefined || from === undefined) return view;
   const { entries } = await journalPage(service, state.ID, { from, limit: 1 });
-  return { ...seen, run: { ...run, ...((valueIn(entries, inputKey) as object | null) ?? { none: true }) } };
+  return { ...view, run: { ...run, ...((valueIn(entries, inputKey) as object | null) ?? { none: true }) } };
 }
 
 /** Looks without a wait. The other may be replacing the run, and a new run has a lower version, which would not end a wait. */
@@ -250,16 +250,16 @@ const quickLooks = 3;
  * @throws `busy`
  */
 export async function withRun<T>(
-  service: Service,
+  service: StateApi,
   id: string,
-  act: (seen: Seen) => Promise<T>,
+  act: (view: RunView) => Promise<T>,
   query: Request["query"] = {},
 ): Promise<T> {
   for (let looks = -quickLooks, wait = {}; looks < looksMax; looks++) {
-    const seen = await seeRun(service, id, { ...query, ...wait });
-    const done = await act(seen).then((value) => ({ value }), unless("lock_error", "version_mismatch"));
+    const view = await loadRun(service, id, { ...query, ...wait });
+    const done = await act(view).then((value) => ({ value }), ignoring("lock_error", "version_mismatch"));
     if (done) return done.value;
-    wait = { after: seen.state.Version, wait: Math.min(20 * (3 ** Math.max(0, looks) - 1), holdMs / 4) / 1000 };
+    wait = { after: view.state.Version, wait: Math.min(20 * (3 ** Math.max(0, looks) - 1), holdMs / 4) / 1000 };
   }
   throw service.error("busy", `Somebody else holds ${id}.`);
 }

@@ -7,15 +7,15 @@ import type { TakeLimitsOut } from "../../protocol/inspection.js";
 import { parseBound, type LimitOut } from "../../protocol/limits.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { LimitChange } from "./limits.js";
-import type { Service } from "./service.js";
-import { get, looksMax, stateOf, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { get, looksMax, stateOf, ignoring } from "./states.js";
 
-export async function listTakeLimits(service: Service): Promise<LimitOut[]> {
+export async function listTakeLimits(service: StateApi): Promise<LimitOut[]> {
   const all: LimitOut[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
     const asked = get<TakeLimitsOut>(service, "/limits", { limit: pageMax, cursor });
     // A node of an earlier release lacks the route, and a token may have only the right to the limits of definitions.
-    const page: TakeLimitsOut | undefined = await asked.catch(unless("not_found", "forbidden"));
+    const page: TakeLimitsOut | undefined = await asked.catch(ignoring("not_found", "forbidden"));
     all.push(...(page?.Limits ?? []).map(({ ID, Limit }) => limitOut(ID, Limit)));
     cursor = page?.Cursor ?? null;
   }
@@ -37,20 +37,24 @@ function textOf({ Count, Period }: BoundOut): string {
 }
 
 /** @returns undefined if there is no such limit. @throws `bad_request`, `too_many`, `busy` */
-export async function setTakeLimit(service: Service, name: string, change: LimitChange): Promise<LimitOut | undefined> {
+export async function setTakeLimit(
+  service: StateApi,
+  name: string,
+  change: LimitChange,
+): Promise<LimitOut | undefined> {
   for (let looks = 0; looks < looksMax; looks++) {
-    const state = await stateOf(service, name).catch(unless("forbidden", "bad_id"));
+    const state = await stateOf(service, name).catch(ignoring("forbidden", "bad_id"));
     if (state?.Limit === undefined) return undefined;
     const Limit = changed(service, name, state.Limit, change);
     const Rest = change.endsHold ? [{ Limit: name, Key: change.key, For: null }] : undefined;
     const body = { Amend: true, Limit, Rest };
     const asked = service.request({ method: "PATCH", path: statePath(name), body, ifVersion: state.Version });
-    if (await asked.catch(unless("version_mismatch", "not_found"))) return limitOut(name, Limit);
+    if (await asked.catch(ignoring("version_mismatch", "not_found"))) return limitOut(name, Limit);
   }
   throw service.error("busy", `The limit ${name} changes all the time.`);
 }
 
-function changed(service: Service, name: string, limit: LimitTraitOut, { values, key }: LimitChange): LimitTraitOut {
+function changed(service: StateApi, name: string, limit: LimitTraitOut, { values, key }: LimitChange): LimitTraitOut {
   const given = Object.entries(values).filter(([, value]) => value !== undefined);
   if (given.length === 0) return limit;
   const value = values[kindOf(limit)];

@@ -13,8 +13,8 @@ import { limited } from "../../protocol/serves.js";
 import { startNow } from "../format/start.js";
 import { interruptionOf, isLimited, type Task } from "../rules/task.js";
 import { knownDefinitions } from "./definitions.js";
-import type { Service } from "./service.js";
-import { patchState, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { patchState, ignoring } from "./states.js";
 
 export interface Queue {
   readonly definitions: readonly DefinitionOut[];
@@ -22,7 +22,7 @@ export interface Queue {
   readonly offers: ReadonlySet<string>;
 }
 
-export async function readQueue(service: Service, name: string): Promise<Queue> {
+export async function readQueue(service: StateApi, name: string): Promise<Queue> {
   const { Workers = [] } = (await service.workers?.(prefixOf(name))) ?? {};
   const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
   return { definitions: await knownDefinitions(service, name), offers };
@@ -42,7 +42,7 @@ const reasons = {
 
 /** Puts the task back if it must wait. @param isDue an attempt would begin now */
 export async function admitTask(
-  service: Service,
+  service: StateApi,
   { task, stored, isDue }: { readonly task: Task; readonly stored: StoredData; readonly isDue: boolean },
   queue: Queue,
 ): Promise<Decision | Left> {
@@ -57,10 +57,10 @@ export async function admitTask(
   if (decision.kind === "admitted") return decision;
   try {
     const asked = patchState(service, ID, { ...decision.patch, Data: decision.data, Lock });
-    return (await asked.catch(unless("forbidden"))) ? decision : await leave(service, task, reasons.token);
+    return (await asked.catch(ignoring("forbidden"))) ? decision : await leave(service, task, reasons.token);
   } catch (error) {
     // The task was interrupted before it got its timeout.
-    unless("already_resolved")(error);
+    ignoring("already_resolved")(error);
     await patchState(service, ID, { Add: [startNow], Lock });
     return decision;
   }
@@ -68,7 +68,7 @@ export async function admitTask(
 
 /** Undefined if the task has limits, and only code can tell its needs. */
 async function definedFor(
-  service: Service,
+  service: StateApi,
   task: Task,
   { definitions, offers }: Queue,
 ): Promise<Pick<Arrival, "needs" | "options"> | undefined> {
@@ -90,7 +90,7 @@ async function definedFor(
 }
 
 /** Stores the reason as the problem of the task. */
-export async function leave(service: Service, { state, input }: Task, why: string): Promise<Left> {
+export async function leave(service: StateApi, { state, input }: Task, why: string): Promise<Left> {
   const { ID, Lock, LastDetails, UpdatedAt } = state;
   const message = `the activity ${input.activity} ${why}.`;
   if (returnedIn(LastDetails)?.message !== message) {

@@ -13,11 +13,11 @@ import { taskOp, type DoneData, type Holder } from "../format/run.js";
 import { withMark } from "../../protocol/labels.js";
 import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/runs.js";
 import { writeServes } from "../../protocol/serves.js";
-import { see } from "../views/summary.js";
+import { viewOf } from "../views/summary.js";
 import * as rules from "../rules/task.js";
 import type { Attempt, Change, Failed, Task } from "../rules/task.js";
-import type { Service } from "./service.js";
-import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, loadRun, ignoring } from "./states.js";
 import { admitTask, leave, placesIn, readQueue, spentBy, type Queue } from "./task-limits.js";
 import { statePath } from "../../protocol/paths.js";
 
@@ -38,7 +38,7 @@ export interface Poll {
   readonly warn: (warning: string) => void;
 }
 
-type HandOut = StateOut & LeaseOut;
+type Delivery = StateOut & LeaseOut;
 
 /** A task that was given back waits for a part of its age, so that it neither spins nor waits long for the right worker. */
 const givenBack = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
@@ -55,7 +55,7 @@ const unreadable =
 // ---------------------------------------------------------------------------------------------------------------- poll
 
 /** It goes on waiting while all that it gets is ended here, or is for other workers. A warning ends the wait. */
-export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]> {
+export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[]> {
   const endMs = service.nowMs() + poll.waitMs;
   const warnings = new Set<string>();
   const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
@@ -70,19 +70,19 @@ export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]
 }
 
 /** The next wait keeps none of its hand-outs. @returns undefined if there were none */
-async function pollOnce(service: Service, poll: Poll, waitSeconds: number): Promise<TaskOut[] | undefined> {
+async function pollOnce(service: StateApi, poll: Poll, waitSeconds: number): Promise<TaskOut[] | undefined> {
   const { queue, serves, max, leaseMs } = poll;
   const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), max, lease: leaseMs / 1000 };
-  const states = await get<HandOut[]>(service, "/state/poll", { ...query, wait: waitSeconds });
+  const states = await get<Delivery[]>(service, "/state/poll", { ...query, wait: waitSeconds });
   if (states.length === 0) return undefined;
   const known = await readQueue(service, queue);
   // Another request may end the task at the same time.
-  const taken = states.map((state) => take(service, state, poll, known).catch(unless("lock_error", "not_found")));
+  const taken = states.map((state) => take(service, state, poll, known).catch(ignoring("lock_error", "not_found")));
   return (await Promise.all(taken)).filter((task) => task !== undefined);
 }
 
-async function take(service: Service, state: HandOut, poll: Poll, queue: Queue): Promise<TaskOut | undefined> {
-  const { done, run, codec } = see(state) ?? {};
+async function take(service: StateApi, state: Delivery, poll: Poll, queue: Queue): Promise<TaskOut | undefined> {
+  const { done, run, codec } = viewOf(state) ?? {};
   if (done) return void (await endAgain(service, state, done));
   const nowMs = Math.floor(service.nowMs());
   const task = run && rules.taskIn(state, run, nowMs);
@@ -107,15 +107,15 @@ async function take(service: Service, state: HandOut, poll: Poll, queue: Queue):
 
 /** A rate keeps its place for the task until the worker has begun, because a late start would come too close to the next ones. */
 async function begin(
-  service: Service,
+  service: StateApi,
   task: Task,
   { poll, nowMs, places }: { readonly poll: Poll; readonly nowMs: number; readonly places: PatchBody | undefined },
 ): Promise<TaskOut | undefined> {
-  const { ID, Lock, LockUntil } = task.state as HandOut;
+  const { ID, Lock, LockUntil } = task.state as Delivery;
   const { activity, input = null } = task.input;
   const step = rules.begin(task, poll.worker, nowMs);
   if (!("attempt" in step))
-    return void (await store(service, task, step, { Lock, places }).catch(unless("already_resolved")));
+    return void (await store(service, task, step, { Lock, places }).catch(ignoring("already_resolved")));
   const { attempt, checkpoint = places && rules.next(task.data) } = step;
   const isReserved = places?.Free?.length === 0 && (await service.has("lateSpends"));
   const late = poll.reportsBegin ? { Spend: undefined } : { SpendAfter: beginWithin };
@@ -142,7 +142,7 @@ async function begin(
   };
 }
 
-function giveBack(service: Service, { ID, Lock, Results, UpdatedAt }: HandOut): Promise<unknown> {
+function giveBack(service: StateApi, { ID, Lock, Results, UpdatedAt }: Delivery): Promise<unknown> {
   const ageMs = UpdatedAt - (Results[0]?.At ?? UpdatedAt);
   const delay = Math.min(Math.max(ageMs * givenBack.part, givenBack.minMs), givenBack.maxMs) / 1000;
   return service.request({ method: "DELETE", path: statePath(ID, "/lock"), query: { delay }, lock: Lock });
@@ -150,7 +150,7 @@ function giveBack(service: Service, { ID, Lock, Results, UpdatedAt }: HandOut): 
 
 /** A result has come after the end, or a retry was cut short after it had opened the result. */
 async function endAgain(
-  service: Service,
+  service: StateApi,
   { ID, Lock, Selects }: StateOut & { Lock: string },
   { result, failed }: DoneData,
 ): Promise<PutAnswerOut> {
@@ -173,7 +173,7 @@ export interface Heartbeat {
 
 /** @throws `not_found`; `lock_error` if the lease is over, or the attempt has exceeded a limit */
 export async function heartbeat(
-  service: Service,
+  service: StateApi,
   id: string,
   { lock, details, forMs, isKeepAlive, hasBegun }: Heartbeat,
 ): Promise<HeartbeatOut> {
@@ -192,7 +192,7 @@ export async function heartbeat(
 
 /** The lease ends with the limits of the attempt, so that the next poll finds it if the worker hangs. */
 async function extend(
-  service: Service,
+  service: StateApi,
   task: Task,
   attempt: Attempt,
   { Lock, forMs }: { Lock: string; forMs: number },
@@ -215,8 +215,8 @@ interface Held {
 }
 
 /** Undefined if the lock is not the current one. */
-async function heldTask(service: Service, id: string, lock: string): Promise<Held | undefined> {
-  const { state, run, done } = await seeRun(service, id);
+async function heldTask(service: StateApi, id: string, lock: string): Promise<Held | undefined> {
+  const { state, run, done } = await loadRun(service, id);
   const holder = await service.holder?.(id);
   if (holder?.lock !== lock) return undefined;
   const task = run && !done && rules.taskIn(state, run, state.UpdatedAt);
@@ -236,12 +236,12 @@ export type End =
  * The lock makes the request ID, so a repetition gets the first answer.
  * @throws `not_found`; `lock_error` if the lease is over. An attempt that has exceeded a limit is stored as failed first
  */
-export async function endAttempt(service: Service, id: string, Lock: string, end: End): Promise<TaskEndOut> {
+export async function endAttempt(service: StateApi, id: string, Lock: string, end: End): Promise<TaskEndOut> {
   const requestId = longFingerprint(`${end.kind} ${Lock}`);
   for (let looks = 0; looks < looksMax; looks++) {
     const held = await heldTask(service, id, Lock);
     if (held === undefined)
-      return answerOf(
+      return responseOf(
         service,
         await service.request({ method: "PATCH", path: statePath(id), body: { Lock }, requestId }),
       );
@@ -253,9 +253,9 @@ export async function endAttempt(service: Service, id: string, Lock: string, end
       Lock,
       places,
       requestId: excess ? undefined : requestId,
-    }).catch(unless("already_resolved"));
+    }).catch(ignoring("already_resolved"));
     if (stored && excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
-    if (stored) return answerOf(service, stored);
+    if (stored) return responseOf(service, stored);
   }
   throw service.error("busy", `${id} changes all the time.`);
 }
@@ -272,13 +272,13 @@ function changeOf({ task, attempt, nowMs }: Held, end: End): Change {
 }
 
 /** The state of a task that was cancelled is `done` too. */
-async function answerOf(service: Service, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
-  return { ID, Status: Status === "waiting" || Status === "failed" ? Status : (await seeRun(service, ID)).status };
+async function responseOf(service: StateApi, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
+  return { ID, Status: Status === "waiting" || Status === "failed" ? Status : (await loadRun(service, ID)).status };
 }
 
 /** @throws `already_resolved` if a result has come since the task was read */
 async function store(
-  service: Service,
+  service: StateApi,
   task: Task,
   change: Change,
   { Lock, requestId, places }: { Lock: string; requestId?: string | undefined; places?: PatchBody | undefined },
@@ -292,8 +292,8 @@ async function store(
     // Cluster version 1 has no labels.
     return Labels
       ? ask({ ...patch, Lock, Labels })
-          .catch(unless("not_ready"))
-          .then((answer) => answer ?? ask({ ...patch, Lock }))
+          .catch(ignoring("not_ready"))
+          .then((response) => response ?? ask({ ...patch, Lock }))
       : ask({ ...patch, Lock });
   };
   // The timer of the change is due at once, so the pause must come first.
@@ -306,13 +306,13 @@ async function store(
   const closing = { ...end, Close: [{ Chan, Value: bare.result }] };
   const whole =
     (run ?? ran) &&
-    (await send({ ...closing, Data: data }).catch(unless("too_large", "too_many", "too_deep", "closed")));
+    (await send({ ...closing, Data: data }).catch(ignoring("too_large", "too_many", "too_deep", "closed")));
   // If somebody else has closed the result, the one in the data is the valid one.
-  const stored = whole ?? (await send(closing).catch(unless("closed"))) ?? (await send(end));
+  const stored = whole ?? (await send(closing).catch(ignoring("closed"))) ?? (await send(end));
   if (stored.Status !== "pending") return stored;
   // A cancellation has come during the attempt, and its result keeps the state from ending.
   const again = await lockState(service, ID, { ifVersion: stored.Version }).catch(
-    unless("lock_error", "version_mismatch", "busy"),
+    ignoring("lock_error", "version_mismatch", "busy"),
   );
   return again ? endAgain(service, again, bare) : stored;
 }

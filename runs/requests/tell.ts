@@ -6,16 +6,16 @@ import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { inboxChannel } from "../../protocol/names.js";
 import type { CallbackBody, CaseBody } from "../../protocol/requests.js";
-import { lettersMax, type Letter } from "../format/run.js";
+import { unreadSignalsMax, type StoredSignal } from "../format/run.js";
 import type { NewRun } from "../format/start.js";
-import { see } from "../views/summary.js";
-import type { Service } from "./service.js";
-import { encodeShared, endedForSender, noRun, stateOf, unless } from "./states.js";
+import { viewOf } from "../views/summary.js";
+import type { StateApi } from "./service.js";
+import { encodeShared, endedForSender, noRun, stateOf, ignoring } from "./states.js";
 import { channelPath } from "../../protocol/paths.js";
 
 export interface Message {
   readonly inbox: string;
-  readonly letter: Letter;
+  readonly storedSignal: StoredSignal;
   /** The name of the sender's token. */
   readonly from?: string | undefined;
   readonly requestId?: string | undefined;
@@ -31,53 +31,56 @@ export interface StartAndTell extends Omit<Message, "isForAnyState"> {
 }
 
 /** It waits neither for the run nor for a worker. @throws `not_found`, `ended`; `too_many` if the inbox is full */
-export async function tell(service: Service, id: string, message: Message): Promise<void> {
+export async function tell(service: StateApi, id: string, message: Message): Promise<void> {
   const { inbox, requestId, isForAnyState } = message;
   const Chan = inboxChannel(id, inbox);
   const Data = await encodeShared(service, stamped(service, message));
   // The end is the first case, so that a run that has ended gets no message.
   const ended: CaseBody = { Op: 1, Chan: resultChannel(id) };
   // The sender needs no codec for the data of the run.
-  const takes = (state: StateOut | undefined) => state && (isForAnyState || see(state));
-  const mayMake = isForAnyState || takes(await stateOf(service, id).catch(unless("forbidden")));
+  const takes = (state: StateOut | undefined) => state && (isForAnyState || viewOf(state));
+  const mayMake = isForAnyState || takes(await stateOf(service, id).catch(ignoring("forbidden")));
   const Make = mayMake ? [{ Chan, ...inboxBuffer(id) }] : undefined;
   const select = (body: object, requestId?: string) =>
     service
       .request<ResultOut>({ method: "POST", path: "/select", body: { ...body, Choice: "order" }, requestId })
-      .catch(unless("not_ready"));
+      .catch(ignoring("not_ready"));
   const offer = async (round = 0): Promise<ResultOut | undefined> => {
     // The service keeps one set of request IDs for all selects.
-    const answer = await select(
+    const response = await select(
       { Cases: [ended, { Op: 2, Chan, Data }], Make },
       requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`),
     );
     // It also remembers the answer `ended`, but the run may have been retried since.
-    return requestId && answer?.Case === 0 && !(await select({ Cases: [ended] })) ? offer(round + 1) : answer;
+    return requestId && response?.Case === 0 && !(await select({ Cases: [ended] })) ? offer(round + 1) : response;
   };
-  let answer = await offer();
-  if (answer === undefined) {
+  let response = await offer();
+  if (response === undefined) {
     const state = await stateOf(service, id);
     if (!takes(state)) throw noRun(service, id, state);
     // A node skips `Make` if a receiver waits, and that receiver may have left before the send.
     await makeInbox(service, id, inbox);
-    answer = await offer();
+    response = await offer();
   }
-  if (answer === undefined) throw service.error("too_many", `${Chan} has ${lettersMax} unread signals.`);
-  if (answer.Case === 0) throw await endedForSender(service, id);
-  if (answer.Error) throw service.error("closed", `${Chan} is closed.`);
+  if (response === undefined) throw service.error("too_many", `${Chan} has ${unreadSignalsMax} unread signals.`);
+  if (response.Case === 0) throw await endedForSender(service, id);
+  if (response.Error) throw service.error("closed", `${Chan} is closed.`);
 }
 
 /** The letter with its sender and time. */
-export function stamped(service: Service, { letter, from }: Pick<Message, "letter" | "from">): Letter {
-  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...letter };
+export function stamped(
+  service: StateApi,
+  { storedSignal, from }: Pick<Message, "storedSignal" | "from">,
+): StoredSignal {
+  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...storedSignal };
 }
 
 export function inboxBuffer(id: string) {
-  return { Buffer: lettersMax, KeepWaiters: true, Owner: id };
+  return { Buffer: unreadSignalsMax, KeepWaiters: true, Owner: id };
 }
 
-export async function makeInbox(service: Service, id: string, inbox: string): Promise<void> {
+export async function makeInbox(service: StateApi, id: string, inbox: string): Promise<void> {
   const path = channelPath(inboxChannel(id, inbox));
   // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
-  await service.request({ method: "PUT", path, body: inboxBuffer(id) }).catch(unless("exists"));
+  await service.request({ method: "PUT", path, body: inboxBuffer(id) }).catch(ignoring("exists"));
 }

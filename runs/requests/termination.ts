@@ -13,10 +13,10 @@ import { isOwedMark, owedAt } from "../format/owed.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../../protocol/requests.js";
 import { callerEndedReason, type JournalEntry, type Owed } from "../format/run.js";
-import { isEnd, type Seen } from "../views/summary.js";
+import { isEnd, type RunView } from "../views/summary.js";
 import { terminatedRun } from "../views/timeline.js";
-import type { Service } from "./service.js";
-import { getChannel, journalPages, seeState, stateOf, unless } from "./states.js";
+import type { StateApi } from "./service.js";
+import { getChannel, journalPages, seeState, stateOf, ignoring } from "./states.js";
 
 export interface Termination {
   /** The channels that were still open. */
@@ -37,21 +37,21 @@ export function awaitsValue({ Selects }: StateOut): boolean {
 
 /** @param isExact the write names the version of the state, so the run has exchanged no other values than these */
 export async function terminationOf(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   reason: string | undefined,
   isExact = true,
 ): Promise<Termination> {
-  const { state, run, ownId } = seen;
+  const { state, run, ownId } = view;
   const result = {
     error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
   };
   const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
-  const owed = await owedIn(service, seen);
-  const end = { status: "terminated", result, owed, values: valuesOf(seen, isExact) } as const;
+  const owed = await owedIn(service, view);
+  const end = { status: "terminated", result, owed, values: valuesOf(view, isExact) } as const;
   const Labels = withMark(state.Labels, owed ? "owed" : "terminated", await service.has("debts"));
-  const ran = run && terminatedRun(seen, run, service.nowMs());
-  const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, seen, result))];
+  const ran = run && terminatedRun(view, run, service.nowMs());
+  const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, view, result))];
   return {
     Close: await stillOpen(service, closes),
     around: run && !ran ? undefined : { Labels, Data: endOf(head, end) },
@@ -65,7 +65,7 @@ export async function terminationOf(
 }
 
 /** What a rewind must know of the selects and the lease. They end with the run, and its data may be encoded. */
-function valuesOf({ state, space, ownId }: Seen, isExact: boolean): NonNullable<End["values"]> {
+function valuesOf({ state, space, ownId }: RunView, isExact: boolean): NonNullable<End["values"]> {
   const own = (chan: unknown) => String(chan).slice(space.length);
   const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
   const waits = state.Selects.flatMap(({ ID, Cases }) => Cases.map(({ Chan }) => [own(Chan), ID] as const));
@@ -79,17 +79,18 @@ function valuesOf({ state, space, ownId }: Seen, isExact: boolean): NonNullable<
 }
 
 /** For `catch`: the end is too large with the run in it. */
-export const unlessTooLarge = unless("too_large", "too_many", "too_deep");
+export const unlessTooLarge = ignoring("too_large", "too_many", "too_deep");
 
 /** It also leaves out the channels of which the token knows nothing: their runs continue. */
-async function stillOpen(service: Service, items: readonly CloseItem[]): Promise<CloseItem[]> {
-  const isOpen = ({ Chan }: CloseItem) => getChannel(service, Chan).then((chan) => !chan?.Closed, unless("forbidden"));
+async function stillOpen(service: StateApi, items: readonly CloseItem[]): Promise<CloseItem[]> {
+  const isOpen = ({ Chan }: CloseItem) =>
+    getChannel(service, Chan).then((chan) => !chan?.Closed, ignoring("forbidden"));
   const mayClose = await Promise.all(items.map(isOpen));
   return items.filter((_, at) => mayClose[at]);
 }
 
 /** A compensation has failed while others still run, or a retry has not finished it yet. Its mark is among the last entries. */
-async function owedIn(service: Service, { state, run }: Seen): Promise<Owed | undefined> {
+async function owedIn(service: StateApi, { state, run }: RunView): Promise<Owed | undefined> {
   let mark = run?.journal?.find(isOwedMark);
   const from = Math.max(0, (state.JournalLength ?? 0) - pageMax);
   if (run) for await (const entries of pagesWhileStable(service, state, from)) mark ??= entries.find(isOwedMark);
@@ -103,18 +104,18 @@ async function owedIn(service: Service, { state, run }: Seen): Promise<Owed | un
 const closesMax = 1022;
 
 /** The messages to an object, and the awaited tasks: those of workers up to 0.3.0 do not listen to the end of their caller. */
-async function dependents(service: Service, seen: Seen, result: object): Promise<CloseItem[]> {
-  const { state, space, ownId } = seen;
+async function dependents(service: StateApi, view: RunView, result: object): Promise<CloseItem[]> {
+  const { state, space, ownId } = view;
   const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
-    const found = await stateOf(service, child).catch(unless("forbidden"));
+    const found = await stateOf(service, child).catch(ignoring("forbidden"));
     const task = found && (await seeState(service, found));
     const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
     if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
   }
   const inbox = inboxChannel(state.ID);
-  const replies = await repliesOf(service, seen);
+  const replies = await repliesOf(service, view);
   for (const reply of replies) if (reply !== undefined) items.push({ Chan: space + reply, Value: result });
   if (replies.size > 0 || awaited.some(({ Chan }) => Chan === inbox)) items.unshift({ Chan: inbox });
   return items.slice(0, closesMax);
@@ -122,8 +123,8 @@ async function dependents(service: Service, seen: Seen, result: object): Promise
 
 /** The channels for the replies to the messages that an object has taken. Undefined stands for those that expect none. */
 async function repliesOf(
-  service: Service,
-  { state, run, space, ownId }: Seen,
+  service: StateApi,
+  { state, run, space, ownId }: RunView,
 ): Promise<ReadonlySet<string | undefined>> {
   const replies = new Set<string | undefined>();
   const add = (message: Json | undefined) => {
@@ -145,10 +146,14 @@ async function repliesOf(
 }
 
 /** A loop may drop entries all the time, and that must not keep its run from being terminated. */
-async function* pagesWhileStable(service: Service, state: StateOut, from = 0): AsyncGenerator<readonly JournalEntry[]> {
+async function* pagesWhileStable(
+  service: StateApi,
+  state: StateOut,
+  from = 0,
+): AsyncGenerator<readonly JournalEntry[]> {
   try {
     yield* journalPages(service, state, from);
   } catch (error) {
-    unless("version_mismatch")(error);
+    ignoring("version_mismatch")(error);
   }
 }

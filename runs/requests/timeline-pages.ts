@@ -5,9 +5,9 @@ import { factsOf } from "../format/format.js";
 import { isFolded } from "../format/maps.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { JournalEntry } from "../format/run.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 import { foldedRanges } from "./journal-index.js";
-import type { Range, Service } from "./service.js";
+import type { Range, StateApi } from "./service.js";
 import { journalPage } from "./states.js";
 
 export interface PageQuery {
@@ -30,22 +30,22 @@ export interface Entries extends Range {
 /** Characters of the entries of a page. */
 const lengthMax = 1024 * 1024;
 
-export async function entriesOf(service: Service, seen: Seen, query: PageQuery): Promise<Entries> {
+export async function entriesOf(service: StateApi, view: RunView, query: PageQuery): Promise<Entries> {
   const { cursor, limit = pageMax, order } = query;
   const isBackwards = order === "newest";
-  let length = ownJournal(seen)?.length ?? seen.state.JournalLength ?? 0;
+  let length = ownJournal(view)?.length ?? view.state.JournalLength ?? 0;
   const start = Math.min(length, cursor ? Number(cursor) : isBackwards ? length : 0);
-  const maps = query.items ? undefined : seen.run?.maps;
-  if (maps === undefined) return stored(service, seen, { at: start, limit, length, isBackwards });
+  const maps = query.items ? undefined : view.run?.maps;
+  if (maps === undefined) return stored(service, view, { at: start, limit, length, isBackwards });
 
-  const folded = ownJournal(seen) ? [] : foldedRanges(service, seen);
+  const folded = ownJournal(view) ? [] : foldedRanges(service, view);
   const shown: JournalEntry[] = [];
   let [at, characters] = [start, 0];
   const isFull = () => shown.length >= limit || characters >= lengthMax;
   while (!isFull() && (isBackwards ? at > 0 : at < length)) {
     const known = folded.find(({ from, to }) => (isBackwards ? from < at && at <= to : from <= at && at < to));
     if (known) at = isBackwards ? known.from : Math.min(known.to, length);
-    const page = await stored(service, seen, { at, limit: pageMax, length, isBackwards });
+    const page = await stored(service, view, { at, limit: pageMax, length, isBackwards });
     length = page.length;
     at = Math.min(at, length);
     const before = shown.length;
@@ -74,21 +74,21 @@ function addRange(ranges: Range[], { from, to }: Range): void {
 }
 
 /** Undefined if the run uses the journal of its state. */
-function ownJournal({ run }: Seen): readonly JournalEntry[] | undefined {
+function ownJournal({ run }: RunView): readonly JournalEntry[] | undefined {
   return run && factsOf(run).isApart ? undefined : (run?.journal ?? []);
 }
 
 /** A loop may have dropped the last entries since the state was read. Those before them are still the same. */
 async function stored(
-  service: Service,
-  seen: Seen,
+  service: StateApi,
+  view: RunView,
   { at, limit, length, isBackwards }: { at: number; limit: number; length: number; isBackwards: boolean },
 ): Promise<Entries> {
-  const own = ownJournal(seen);
+  const own = ownJournal(view);
   for (let count = Math.min(limit, isBackwards ? at : length - at); ;) {
     const from = isBackwards ? at - count : at;
     if (own || count === 0) return { from, to: from + count, entries: own?.slice(from, from + count) ?? [], length };
-    const { entries, JournalLength } = await journalPage(service, seen.state.ID, { from, limit: count });
+    const { entries, JournalLength } = await journalPage(service, view.state.ID, { from, limit: count });
     const to = from + entries.length;
     if (!isBackwards || to >= Math.min(at, JournalLength))
       return { from, to, entries, length: Math.min(length, JournalLength) };

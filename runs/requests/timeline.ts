@@ -4,15 +4,15 @@
 import type { ChannelsOut, Json } from "../../protocol/responses.js";
 import type { HistoryOut, ValuesOut } from "../../protocol/inspection.js";
 import { inboxPrefix } from "../../protocol/names.js";
-import { letterOf } from "../format/run.js";
+import { storedSignalOf } from "../format/run.js";
 import type { RecordOut, TimelineOut } from "../../protocol/runs.js";
 import { timelineOf, type Page, type Unread } from "../views/timeline.js";
 import { indexFor } from "./journal-index.js";
 import { surveyOf } from "./read.js";
 import { readRepairs } from "./repair.js";
 import { withHistory } from "./history.js";
-import type { Service } from "./service.js";
-import { checkReadable, decode, get, seeRun, withInput } from "./states.js";
+import type { StateApi } from "./service.js";
+import { checkReadable, decode, get, loadRun, withInput } from "./states.js";
 import { entriesOf, type PageQuery } from "./timeline-pages.js";
 import { channelPath, statePath } from "../../protocol/paths.js";
 
@@ -25,32 +25,32 @@ const inboxesMax = 100;
 const unreadMax = 100;
 
 /** The cursor is a position in the journal. @throws `not_found`, `encoded`, `bad_request` */
-export async function readTimeline(service: Service, id: string, query: TimelineQuery = {}): Promise<TimelineOut> {
+export async function readTimeline(service: StateApi, id: string, query: TimelineQuery = {}): Promise<TimelineOut> {
   const { cursor, order = "oldest", values = "cut" } = query;
   if (cursor && !/^\d{1,9}$/.test(cursor)) throw service.error("bad_request", "This is not a cursor of a timeline.");
-  const seen = await seeRun(service, id);
-  checkReadable(service, seen);
-  const { from, to, entries, length } = await entriesOf(service, seen, query);
+  const view = await loadRun(service, id);
+  checkReadable(service, view);
+  const { from, to, entries, length } = await entriesOf(service, view, query);
   const [isFirst, isLast] = [from === 0, to >= length];
-  const { summary, stuck, ...known } = await surveyOf(service, seen);
+  const { summary, stuck, ...known } = await surveyOf(service, view);
   const unread = isLast ? await unreadOf(service, id) : [];
-  const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, seen)) : seen, {
+  const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, view)) : view, {
     entries,
     isFirst,
     isLast,
-    index: await indexFor(service, seen, { from, to, entries, isLast }),
+    index: await indexFor(service, view, { from, to, entries, isLast }),
     hasItems: query.items,
     values,
     ...known,
     problem: summary.Problem ?? stuck,
     unread,
-    repairs: isLast ? await readRepairs(service, seen.state) : [],
+    repairs: isLast ? await readRepairs(service, view.state) : [],
   });
   const next = order === "oldest" ? !isLast && to : !isFirst && from;
   return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };
 }
 
-async function unreadOf(service: Service, id: string): Promise<Unread[]> {
+async function unreadOf(service: StateApi, id: string): Promise<Unread[]> {
   const prefix = inboxPrefix(id);
   const { Channels } = await get<ChannelsOut>(service, "/channel", { prefix, limit: inboxesMax });
   const unread: Unread[] = [];
@@ -59,7 +59,8 @@ async function unreadOf(service: Service, id: string): Promise<Unread[]> {
     const { Values } = await get<ValuesOut>(service, channelPath(Chan, "/values"), {
       limit: unreadMax - unread.length,
     });
-    for (const value of Values) unread.push({ inbox: Chan.slice(prefix.length), ...(await letterIn(service, value)) });
+    for (const value of Values)
+      unread.push({ inbox: Chan.slice(prefix.length), ...(await storedSignalIn(service, value)) });
   }
   return unread;
 }
@@ -67,18 +68,25 @@ async function unreadOf(service: Service, id: string): Promise<Unread[]> {
 /** How a letter begins whose text is cut. */
 const head = /^(\{(?:"from":"(?:[^"\\]|\\.)*",)?(?:"t":\d+,)?"value":)(.*)$/s;
 
-async function letterIn(
-  service: Service,
+async function storedSignalIn(
+  service: StateApi,
   { Text, Bytes }: ValuesOut["Values"][number],
 ): Promise<Omit<Unread, "inbox">> {
   if (new TextEncoder().encode(Text).length >= Bytes)
-    return { letter: letterOf(await decode(service, JSON.parse(Text) as Json)) };
+    return { signal: storedSignalOf(await decode(service, JSON.parse(Text) as Json)) };
   const [, start = '{"value":', rest = Text] = head.exec(Text) ?? [];
-  return { letter: { ...letterOf(JSON.parse(`${start}null}`) as Json), value: rest }, cut: Bytes - start.length - 1 };
+  return {
+    signal: { ...storedSignalOf(JSON.parse(`${start}null}`) as Json), value: rest },
+    cut: Bytes - start.length - 1,
+  };
 }
 
 /** A value on a plain channel does not name its sender. The last changes of the run do. */
-async function withSenders(service: Service, id: string, records: readonly RecordOut[]): Promise<readonly RecordOut[]> {
+async function withSenders(
+  service: StateApi,
+  id: string,
+  records: readonly RecordOut[],
+): Promise<readonly RecordOut[]> {
   const isAnonymous = ({ Kind, Cases, Case = -1, From }: RecordOut) =>
     Kind !== "call" && !From && Cases?.[Case]?.Op === "recv";
   if (!records.some(isAnonymous)) return records;

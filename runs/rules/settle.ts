@@ -14,7 +14,7 @@ import type { Rewind } from "./rewind/rewind.js";
 import { taskOf, taskOp } from "../format/run.js";
 import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.js";
 import type { SettledOut } from "../../protocol/runs.js";
-import type { Seen } from "../views/summary.js";
+import type { RunView } from "../views/summary.js";
 
 /** A step, or the start of a task with its `child` and `activity`. */
 export interface Target extends Notes {
@@ -27,7 +27,7 @@ export interface Target extends Notes {
 const offeredMax = 20;
 
 /** What can be settled in an open run. @param name as for {@link begunSteps} */
-export function openTargets({ state, space }: Seen, run: RunningData, name: string): Target[] {
+export function openTargets({ state, space }: RunView, run: RunningData, name: string): Target[] {
   const steps = new Map<string, Target>();
   const add = (step: Omit<Target, "status">, status: Target["status"]) =>
     steps.set(step.op, { ...steps.get(step.op), ...step, status });
@@ -83,20 +83,20 @@ function nameOf({ is, activity }: Target): string {
 }
 
 /** The ID of the workflow that this target has called, with its namespace. Undefined for a step and for an activity. */
-function workflowOf({ space }: Seen, { child, activity }: Target): string | undefined {
+function workflowOf({ space }: RunView, { child, activity }: Target): string | undefined {
   return child !== undefined && activity === undefined ? space + child : undefined;
 }
 
 /** The call of a workflow gets an outcome only if that run cannot give it one. */
-export function objectionToCall(seen: Seen, target: Target): string | undefined {
-  const child = workflowOf(seen, target);
+export function objectionToCall(view: RunView, target: Target): string | undefined {
+  const child = workflowOf(view, target);
   return (
-    child && `${nameOf(target)} is a workflow that ${seen.state.ID} has called. Settle a step of ${child} instead.`
+    child && `${nameOf(target)} is a workflow that ${view.state.ID} has called. Settle a step of ${child} instead.`
   );
 }
 
 /** @returns the one target with this operation or name, or why there is none */
-export function chooseTarget({ state }: Seen, targets: readonly Target[], name: string): Target | string {
+export function chooseTarget({ state }: RunView, targets: readonly Target[], name: string): Target | string {
   const exact = targets.find(({ op }) => op === name);
   const found = exact ? [exact] : targets.filter((one) => nameOf(one) === name || one.activity === name);
   const listed = (some: readonly Target[]) =>
@@ -115,7 +115,7 @@ export function chooseTarget({ state }: Seen, targets: readonly Target[], name: 
   return target;
 }
 
-export function settledOut({ space }: Seen, target: Target): SettledOut {
+export function settledOut({ space }: RunView, target: Target): SettledOut {
   const { op: Op, child, status: Status } = target;
   const Name = nameOf(target);
   return child === undefined

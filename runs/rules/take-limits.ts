@@ -25,9 +25,9 @@ export interface Arrival {
   readonly options?: { readonly timeoutMs: number | undefined; readonly priority: number | undefined } | undefined;
 }
 
-export type Decision = PutBack | Admitted;
+export type Decision = LimitsCommit | Admitted;
 
-export interface PutBack {
+export interface LimitsCommit {
   readonly kind: "putBack";
   readonly patch: PatchBody;
   /** Undefined: it stays as it is. */
@@ -181,7 +181,7 @@ function refusalOf({ Data }: ResultOut, asked: readonly RunNeed[]): string | und
 }
 
 /** Gives the run the timeout and the priority of its definition, unless its start has had its own. Undefined if it has them. */
-function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<PutBack, "kind"> | undefined {
+function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<LimitsCommit, "kind"> | undefined {
   const { ID: id, Priority = 0 } = state;
   // A starter up to 0.3 does not say which options it has left out.
   const isOpen = (option: "timeout" | "priority", value: number | undefined) =>
@@ -252,7 +252,7 @@ function begin(arrival: Arrival, wake: ResultOut): Admitted {
 }
 
 /** The run has lost its places, and waits for them again. It starts without them, and its interruption fires once more. */
-function leaveQueue(arrival: Arrival): PutBack {
+function leaveQueue(arrival: Arrival): LimitsCommit {
   const again = arrival.state.Selects.flatMap(({ ID, Cases }) => (ID === cancelSelect ? { ID, Cases } : []));
   return { kind: "putBack", patch: { Replace: [startSelect], Add: [startNow, ...again] }, data: waiting(arrival) };
 }

@@ -185,7 +185,7 @@ function forStatus(situation: Situation): Action[] {
 /** Ends a circle, or leads to the state that this one waits for. */
 function forGraph({ why, names }: Situation): Action[] {
   if (why === undefined) return [];
-  if (why.Circle?.Links) return forCircle(why.Circle.Links, names);
+  if (why.Circle?.Links) return forDeadlock(why.Circle.Links, names);
   // The gate of a limit tells little.
   const link = why.Links.find(({ For }) => !isOfLimit(For));
   // A signal is meant to come from outside, even if a run has sent the last one.
@@ -193,7 +193,7 @@ function forGraph({ why, names }: Situation): Action[] {
   return link && link.Chan !== inbox?.Chan ? [{ kind: "explain", id: link.For }] : [];
 }
 
-function forCircle(links: readonly LinkOut[], names: Situation["names"]): Action[] {
+function forDeadlock(links: readonly LinkOut[], names: Situation["names"]): Action[] {
   // In a circle of objects, a message waits to send. To cancel it ends less than to cancel an object.
   const link = links.find(({ Op }) => Op === "send") ?? links[0];
   if (link === undefined) return [];

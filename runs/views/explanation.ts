@@ -77,7 +77,7 @@ function statementsOf(situation: Situation): Statement[] {
   const problem = (why?.Circle ?? situation.blockers?.[0]) ? ownProblemOf(run) : run?.Problem;
   const statements = [
     ...about("problem", problem && problemPhrase(problem), othersPhrase(situation)),
-    ...about("circle", why?.Circle && circlePhrase(ID, why.Circle, run ? "run" : "state")),
+    ...about("circle", why?.Circle && deadlockPhrase(ID, why.Circle, run ? "run" : "state")),
     ...about("status", run && endPhrase(run)),
     ...about("status", ...((run?.Problem ?? run?.EndedAt) === undefined ? statusPhrases(situation) : [])),
     ...about("limit", run?.Limit && [run.Limit.Message]),
@@ -105,7 +105,7 @@ function othersPhrase({ run, others }: Situation): Phrase | undefined {
   return [`${many} of ${run.Type} ${others.count === 1 ? "is" : "are"} retrying.`];
 }
 
-function circlePhrase(id: string, { Members, Until }: FindingOut, noun: "run" | "state"): Phrase {
+function deadlockPhrase(id: string, { Members, Until }: FindingOut, noun: "run" | "state"): Phrase {
   const start = `Waits ${Members.includes(id) ? "in" : "for"} a circle of ${countText(Members.length, noun)}.`;
   return Until ? [`${start} A timer may end it in `, countdown(Until), "."] : [`${start} None can go on by itself.`];
 }

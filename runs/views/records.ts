@@ -10,18 +10,20 @@ import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes 
 import { itemsOut } from "../format/maps.js";
 import { replyKeyIn } from "../format/ask.js";
 import { resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
-import { hiddenSignalsOf, inboxName, isAnswerOf, isInboxOf, requestNameIn, typeOf } from "../../protocol/names.js";
+import { hiddenSignalsOf, inboxName, isReplyOf, isInboxOf, requestNameIn, typeOf } from "../../protocol/names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "../format/operation.js";
 import { owedBy } from "../format/owed.js";
-import { letterOf, marks, readPlaceName } from "../format/run.js";
+import { storedSignalOf, marks, readPlaceName } from "../format/run.js";
 import { withTry } from "../format/attempts.js";
 import { shortError } from "../format/shorten.js";
 import { summarize } from "../format/step-summary.js";
-import type { Letter, Notes, PastEntry, Stored, Try, WrittenError } from "../format/run.js";
+import type { StoredSignal, Notes, PastEntry, Stored, Try, WrittenError } from "../format/run.js";
 import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
-import { errorOut, type Seen } from "./summary.js";
+import { errorOut, type RunView } from "./summary.js";
 
-export type Place = Partial<Pick<Seen, "done">> & Pick<Seen, "space" | "ownId"> & Partial<Pick<Seen, "run">>;
+export type JournalPosition = Partial<Pick<RunView, "done">> &
+  Pick<RunView, "space" | "ownId"> &
+  Partial<Pick<RunView, "run">>;
 
 /** A record whose members may be undefined. */
 export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
@@ -33,7 +35,7 @@ export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
  *
  * @param isLeftOut which steps get no record. Default: the hidden ones
  */
-export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden): Draft[] {
+export function recordsOf(entry: PastEntry, place: JournalPosition, isLeftOut = isHidden): Draft[] {
   const { op: Op, is, t, child, activity } = entry;
   const operation = parseLabel(is);
   const cancellation = Op === cancelSelect && readAs(entry, "wait");
@@ -64,7 +66,7 @@ export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden):
       return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && place.space + child }];
     }
     case "close":
-      if (entry.answer) return [{ Op, Kind: "answer", ...instant(t), ...answerOut(entry.answer) }];
+      if (entry.answer) return [{ Op, Kind: "answer", ...instant(t), ...replyOut(entry.answer) }];
       return [{ Op, Kind: "close", Name: place.space + operation.chan, ...instant(t), ...endOf(entry) }];
     case "make":
     case "chan":
@@ -77,7 +79,7 @@ export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden):
 }
 
 /** A map without counts has no record: its items have. */
-function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: Place): Draft[] {
+function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: JournalPosition): Draft[] {
   const note = items ?? run?.maps?.[Op];
   if (note === undefined) return [];
   const isOpen = note.endedAt === undefined && done === undefined;
@@ -87,7 +89,7 @@ function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: P
   return [{ Op, Kind: "map", Status, StartedAt, EndedAt: note.endedAt, Items }];
 }
 
-function answerOut({ name: Name, error }: NonNullable<Notes["answer"]>): Pick<Draft, "Name" | "Status" | "Error"> {
+function replyOut({ name: Name, error }: NonNullable<Notes["answer"]>): Pick<Draft, "Name" | "Status" | "Error"> {
   return error ? { Name, Status: "refused", Error: errorOut(error) } : { Name, Status: "completed" };
 }
 
@@ -175,7 +177,7 @@ function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
 // --------------------------------------------------------------------------------------------------------------- waits
 
 /** A wait as it is while no case has fired. Its cases tell its kind. */
-export function openWait(Op: string, cases: readonly CaseShape[], place: Place): Draft {
+export function openWait(Op: string, cases: readonly CaseShape[], place: JournalPosition): Draft {
   const Cases = cases.flatMap(({ Op, Chan }): RecordCaseOut | [] => {
     const verb = verbOf(Op);
     if (verb === "take") return [];
@@ -194,7 +196,7 @@ function hasTake(cases: readonly CaseShape[]): boolean {
 }
 
 /** With one channel among timers, a select is a wait for that channel. */
-function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind" | "Name" | "Child"> {
+function purposeOf(cases: readonly CaseShape[], place: JournalPosition): Pick<Draft, "Kind" | "Name" | "Child"> {
   const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
   if (first === undefined && cases.some(({ Op }) => Op === caseOps.time)) return { Kind: "sleep" };
   const receiver = first?.Op === caseOps.recv ? resultOwner(first.Chan) : undefined;
@@ -202,7 +204,7 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
   if (receiver !== undefined && request !== undefined)
     return { Kind: "request", Name: request, Child: place.space + receiver };
   const asked = resultOwner(second?.Chan);
-  if (asked !== undefined && isAnswerOf(asked, String(first?.Chan)))
+  if (asked !== undefined && isReplyOf(asked, String(first?.Chan)))
     return { Kind: "answer", Child: place.space + asked };
   if (
     receiver !== undefined &&
@@ -219,7 +221,7 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
 }
 
 /** `inbox approve | result ship/17 | recv jobs | time` */
-function selectName(cases: readonly CaseShape[], place: Place): string {
+function selectName(cases: readonly CaseShape[], place: JournalPosition): string {
   const nameOf = (one: CaseShape) => {
     const { Kind, Name } = channelPurpose(one, place) ?? {};
     if (Kind === "message") return `inbox ${Name}`;
@@ -231,7 +233,7 @@ function selectName(cases: readonly CaseShape[], place: Place): string {
 
 function channelPurpose(
   one: CaseShape,
-  { space, ownId, run }: Place,
+  { space, ownId, run }: JournalPosition,
 ): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
   if (one.Op !== caseOps.recv) return undefined;
   const request = requestNameIn(one.Chan, run?.names);
@@ -243,13 +245,17 @@ function channelPurpose(
 }
 
 /** Workers of earlier releases have not noted a signal such as `?ready`. But unlike a request, its value names no caller. */
-function withSignalOf(wait: WaitEntry | undefined, cases: readonly CaseShape[], place: Place): Place {
+function withSignalOf(
+  wait: WaitEntry | undefined,
+  cases: readonly CaseShape[],
+  place: JournalPosition,
+): JournalPosition {
   const name = wait && requestNameIn(cases[wait.case]?.Chan);
   if (name === undefined || !place.run || !wait?.data || wait.refusal || replyKeyIn(wait.data)) return place;
   return { ...place, run: { ...place.run, names: [...(place.run.names ?? []), `?${name}`] } };
 }
 
-export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given: Place): Draft {
+export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given: JournalPosition): Draft {
   const wait = readAs(entry, "wait");
   const place = withSignalOf(wait, cases, given);
   const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
@@ -285,13 +291,13 @@ function exchangeWith({ Child = "", Name = "" }: Draft, wait: WaitEntry, won: Ca
 }
 
 function receivedBy({ data, isClosed, error }: WaitEntry, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
-  if ((kind === "message" || kind === "request") && !isClosed) return letterOut(letterOf(data));
+  if ((kind === "message" || kind === "request") && !isClosed) return storedSignalOut(storedSignalOf(data));
   if (typeof error?.message === "string") return failure(error);
   const isSettled = isClosed && typeof data === "object" && data !== null && "value" in data;
   return { Output: isSettled ? valueOf(data as unknown as Stored) : data };
 }
 
-export function letterOut({ value, from, t }: Partial<Letter>): Partial<Draft> {
+export function storedSignalOut({ value, from, t }: Partial<StoredSignal>): Partial<Draft> {
   return {
     Output: value,
     From: typeof from === "string" ? from : undefined,

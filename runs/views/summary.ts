@@ -2,9 +2,9 @@
  * Reads the state of a run as the routes for runs show it: status, input, output and problem. The seed never leaves.
  */
 import type { StateOut } from "../../protocol/responses.js";
-import { isProcessData, factsOf } from "../format/format.js";
+import { isRunData, factsOf } from "../format/format.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
-import { isProcessName, typeOf } from "../../protocol/names.js";
+import { isWorkflowName, typeOf } from "../../protocol/names.js";
 import { owedOf, problemOf } from "./problem.js";
 import { isEnvelope, runOf, taskOf } from "../format/run.js";
 import { shortError } from "../format/shorten.js";
@@ -14,7 +14,7 @@ import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/ru
 import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
 
 /** A state that is a run. */
-export interface Seen {
+export interface RunView {
   readonly state: StateOut;
   /** Its namespace with the colon, and its ID there. The names in its data have no namespace. */
   readonly space: string;
@@ -28,13 +28,13 @@ export interface Seen {
 }
 
 /** @param data `state.Data`, decoded if the caller can. @returns undefined if the state is no run */
-export function see(state: StateOut, data: unknown = state.Data): Seen | undefined {
+export function viewOf(state: StateOut, data: unknown = state.Data): RunView | undefined {
   const { id: ownId } = splitId(state.ID);
   const where = { state, space: namespaceOf(state.ID), ownId };
-  if (!ownId.includes("/") || !isProcessName(typeOf(ownId))) return undefined;
+  if (!ownId.includes("/") || !isWorkflowName(typeOf(ownId))) return undefined;
   if (isEnvelope(data))
     return { ...where, run: undefined, done: undefined, codec: data.codec, status: statusOf(state) };
-  if (!isProcessData(data) || !isWellFormed(data)) return undefined;
+  if (!isRunData(data) || !isWellFormed(data)) return undefined;
   const [kept, done] = [runOf(data), "result" in data ? data : undefined];
   const codec = isEnvelope(kept) ? kept.codec : undefined;
   return {
@@ -71,12 +71,12 @@ export function isEnd(status: RunStatus): boolean {
 }
 
 /** It has ended, and one of its compensations has failed. */
-export function isOwing({ state, done, status }: Seen): boolean {
+export function isOwing({ state, done, status }: RunView): boolean {
   return isEnd(status) && owedOf(state, done) !== undefined;
 }
 
-export function summaryOf(seen: Seen, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
-  const { state, space, run, done, codec, status } = seen;
+export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
+  const { state, space, run, done, codec, status } = view;
   const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
   const CodeVersion = run && factsOf(run).isUnpinned ? undefined : (run ?? done)?.version;
   const Activity = run && taskOf(run)?.activity;
@@ -98,7 +98,7 @@ export function summaryOf(seen: Seen, workers: readonly WorkerOut[] | undefined)
 }
 
 /** What a single run shows besides its summary and its open records. */
-export function valuesOf({ state: { Vars }, space, run, done }: Seen): Partial<RunOut> {
+export function valuesOf({ state: { Vars }, space, run, done }: RunView): Partial<RunOut> {
   const Input = run && inputOf(run);
   const result = done?.result;
   const forkOf = run?.retried?.forkOf;

@@ -8,9 +8,9 @@ import { isOperation, readAs } from "../format/format.js";
 import { isInMap } from "../format/maps.js";
 import { isInboxOf } from "../../protocol/names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
-import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
+import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
 import {
-  letterOf,
+  storedSignalOf,
   marks,
   readPlaceName,
   readRetrySelect,
@@ -22,9 +22,9 @@ import {
 } from "../format/run.js";
 import type { Repair } from "../format/repair.js";
 import { shortened } from "../format/shorten.js";
-import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "../format/run.js";
+import type { Begun, Holder, JournalEntry, LeaseDetails, StoredSignal, PastEntry, StoredData } from "../format/run.js";
 import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/runs.js";
-import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
+import { errorOut, inputOf, isEnd, valuesOf, type RunView } from "./summary.js";
 import { heldSignals } from "./unread.js";
 import { storedPast, withPast } from "../format/past.js";
 
@@ -33,7 +33,7 @@ export const valueModes = ["cut", "full", "none"] as const;
 /** A message in an inbox. `cut`: its value is only the beginning of a JSON text with so many characters. */
 export interface Unread {
   readonly inbox: string;
-  readonly letter: Partial<Letter>;
+  readonly signal: Partial<StoredSignal>;
   readonly cut?: number;
 }
 
@@ -65,24 +65,24 @@ export interface Page {
 /** Characters of a value as JSON, and of the message of an error. */
 const cutLength = 1024;
 
-export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> {
-  const { state, run } = seen;
+export function timelineOf(view: RunView, page: Page): Omit<TimelineOut, "Cursor"> {
+  const { state, run } = view;
   const { entries, isFirst, isLast, index, unread = [] } = page;
   // Every run that fails has the mark, also if it has nothing to undo.
-  const isIdleUndo = (entry: JournalEntry) =>
-    entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
-  const recorded = entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen)));
-  const open = isLast ? [...retryOf(seen, page), ...repairsOf(seen, page), ...openOf(seen, page)] : [];
+  const isIdleCompensation = (entry: JournalEntry) =>
+    entry.op === marks.undo && isEnd(view.status) && isLast && entry === entries.at(-1);
+  const recorded = entries.flatMap((entry) => (isIdleCompensation(entry) ? [] : recordsOf(entry, view)));
+  const open = isLast ? [...retryOf(view, page), ...repairsOf(view, page), ...openOf(view, page)] : [];
   const present = [...recorded, ...open];
-  const past = isLast ? pastOf(seen, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
+  const past = isLast ? pastOf(view, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
   const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
-  const own = [...joinCalls(past), ...withCalls(present, calls, isLast ? open : openWaits(seen))];
+  const own = [...joinCalls(past), ...withCalls(present, calls, isLast ? open : openWaits(view))];
   const shown = page.hasItems ? own : own.filter((one) => !isInMap(run?.maps, one.Op) || hasTrouble(one, page));
   const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
-    ...(isFirst ? [startOf(seen, entries)] : []),
+    ...(isFirst ? [startOf(view, entries)] : []),
     ...inOrder(isTask ? shown.map(unwrapped) : shown),
-    ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
+    ...(isLast ? [...unread.map(unreadOf), ...endOf(view)] : []),
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
   const Totals = totals.map(([is, [Count, Ms, Input, Output = 0]]) => {
@@ -90,7 +90,7 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
   });
   const Missing = run === undefined ? (["steps"] as const) : entries.some(lacksTime) && (["times"] as const);
   return {
-    ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, seen, page)) },
+    ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, view, page)) },
     ...(Totals.length > 0 && { Totals }),
     ...(Missing && { Missing }),
     Version: state.Version,
@@ -109,26 +109,26 @@ function lacksTime(entry: JournalEntry): boolean {
 }
 
 /** The open steps and waits of a run. It needs no page of the journal. */
-export function nowOf(seen: Seen, more: Pick<Page, "holder" | "problem" | "limit">): RecordOut[] {
-  const page = { ...more, entries: seen.run?.journal ?? [], values: "cut" as const };
-  const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
-  const start = seen.state.Selects.some(({ ID }) => ID === startSelect) ? [startOf(seen, page.entries)] : [];
+export function nowOf(view: RunView, more: Pick<Page, "holder" | "problem" | "limit">): RecordOut[] {
+  const page = { ...more, entries: view.run?.journal ?? [], values: "cut" as const };
+  const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, view)));
+  const start = view.state.Selects.some(({ ID }) => ID === startSelect) ? [startOf(view, page.entries)] : [];
   const isOpen = ({ Status }: Draft) => ["running", "retrying", "waiting", "unread"].includes(Status);
-  const drafts = [...start, ...joinCalls([...spawns, ...openOf(seen, page)])].filter(isOpen);
-  return drafts.map((draft) => finished(draft, seen, page));
+  const drafts = [...start, ...joinCalls([...spawns, ...openOf(view, page)])].filter(isOpen);
+  return drafts.map((draft) => finished(draft, view, page));
 }
 
 /** What a run keeps when it is terminated: its open waits go with its selects, and its running steps with its lease. */
-export function terminatedRun(seen: Seen, run: StoredData, nowMs: number): StoredData | undefined {
+export function terminatedRun(view: RunView, run: StoredData, nowMs: number): StoredData | undefined {
   if (run.keep === "result") return undefined;
   const since = sinceOf(run);
-  const left = seen.state.Selects.flatMap((select): PastEntry[] => {
+  const left = view.state.Selects.flatMap((select): PastEntry[] => {
     const t = since.get(select.ID);
     if (t === undefined) return [];
     return [
       {
         op: select.ID,
-        is: labelOfBodies(casesOf(select, seen)),
+        is: labelOfBodies(casesOf(select, view)),
         left: true,
         t,
         ms: Math.max(0, Math.floor(nowMs) - t),
@@ -137,15 +137,15 @@ export function terminatedRun(seen: Seen, run: StoredData, nowMs: number): Store
   });
   return {
     ...run,
-    begun: [...begunOf(run, seen.state.LastDetails).values()],
+    begun: [...begunOf(run, view.state.LastDetails).values()],
     past: storedPast(withPast(run.past, left)),
   };
 }
 
 // ------------------------------------------------------------------------------------------------------- start and end
 
-function startOf(seen: Seen, entries: readonly JournalEntry[]): Draft {
-  const { state, run, status } = seen;
+function startOf(view: RunView, entries: readonly JournalEntry[]): Draft {
+  const { state, run, status } = view;
   const start: Draft = { Op: startSelect, Kind: "start", Status: "completed", Output: run && inputOf(run) };
   const entry = entries.find(({ op }) => op === startSelect);
   const select = state.Selects.find(({ ID }) => ID === startSelect);
@@ -158,34 +158,34 @@ function startOf(seen: Seen, entries: readonly JournalEntry[]): Draft {
   }
   if (select === undefined || select.Result || isEnd(status))
     return { ...start, StartedAt: state.CreatedAt, EndedAt: select?.Result?.At ?? state.CreatedAt };
-  const { Cases } = openWait(startSelect, casesOf(select, seen), seen);
+  const { Cases } = openWait(startSelect, casesOf(select, view), view);
   return { ...start, Status: "waiting", StartedAt: state.CreatedAt, DueAt: dueOf(select), Cases };
 }
 
-function endOf(seen: Seen): Draft[] {
-  const { status, state } = seen;
+function endOf(view: RunView): Draft[] {
+  const { status, state } = view;
   if (status === "pending" || status === "running" || status === "waiting" || status === "paused") return [];
-  const { Output, Error } = valuesOf(seen);
+  const { Output, Error } = valuesOf(view);
   return [{ Op: "end", Kind: "end", Status: status, ...instant(state.UpdatedAt), Output, Error }];
 }
 
 /** The waits that a failure has interrupted, and that a retry may have asked for again. */
-export function interruptedOps({ run }: Seen): string[] {
+export function interruptedOps({ run }: RunView): string[] {
   return run?.retried ? (run.past?.entries ?? []).flatMap((entry) => (readAs(entry, "left") ? entry.op : [])) : [];
 }
 
 /** @param presentOps these have a later record */
-function pastOf(seen: Seen, presentOps: readonly string[]): Draft[] {
-  const latest = new Map(seen.run?.past?.entries.map((entry) => [entry.op, entry]));
+function pastOf(view: RunView, presentOps: readonly string[]): Draft[] {
+  const latest = new Map(view.run?.past?.entries.map((entry) => [entry.op, entry]));
   for (const op of presentOps) latest.delete(op);
   return [...latest.values()].flatMap((entry) =>
-    recordsOf(entry, seen).map((one): Draft =>
+    recordsOf(entry, view).map((one): Draft =>
       readAs(entry, "left") ? one : { ...one, Output: undefined, Past: true },
     ),
   );
 }
 
-function repairsOf({ run }: Seen, { repairs = [] }: Page): Draft[] {
+function repairsOf({ run }: RunView, { repairs = [] }: Page): Draft[] {
   const lastRetry = repairs.findLast(({ what, t }) => what === "retry" && t === run?.retried?.at);
   return repairs.map(({ n, what, t, by, reason, step, version, error }) => ({
     Op: n === lastRetry?.n ? "retry" : `repair.${n}`,
@@ -198,15 +198,15 @@ function repairsOf({ run }: Seen, { repairs = [] }: Page): Draft[] {
 }
 
 /** A fork, or a retry that the repairs of the run do not have. */
-function retryOf({ run, space }: Seen, { repairs }: Page): Draft[] {
+function retryOf({ run, space }: RunView, { repairs }: Page): Draft[] {
   if (run?.retried === undefined || repairs?.some(({ t }) => t === run.retried?.at)) return [];
   const { at, error, forkOf } = run.retried;
   const why = error ? { Error: errorOut(error) } : forkOf !== undefined && { Name: `fork of ${space}${forkOf}` };
   return [{ Op: "retry", Kind: "retry", Status: "completed", ...instant(at), ...why }];
 }
 
-function unreadOf({ inbox, letter, cut }: Unread, at: number): Draft {
-  const message = letterOut(letter);
+function unreadOf({ inbox, signal: storedSignal, cut }: Unread, at: number): Draft {
+  const message = storedSignalOut(storedSignal);
   return {
     Op: `unread.${at + 1}`,
     Kind: "message",
@@ -220,12 +220,12 @@ function unreadOf({ inbox, letter, cut }: Unread, at: number): Draft {
 
 // ------------------------------------------------------------------------------------------------------ what is open
 
-function openOf(seen: Seen, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
-  const { run, state, status } = seen;
+function openOf(view: RunView, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
+  const { run, state, status } = view;
   const loops = Object.entries(run?.loops ?? {}).map(([Op, { n, t }]): Draft => {
     return { Op, Kind: "loop", Status: "running", StartedAt: t, Iteration: n };
   });
-  const open = [...loops, ...(run ? stepsOf(seen, run, holder) : []), ...waitsOf(seen, entries)];
+  const open = [...loops, ...(run ? stepsOf(view, run, holder) : []), ...waitsOf(view, entries)];
   if (!isEnd(status)) return open;
   const Status = status === "terminated" ? status : "cancelled";
   return open.map((one) =>
@@ -235,7 +235,7 @@ function openOf(seen: Seen, { entries, holder }: Pick<Page, "entries" | "holder"
   );
 }
 
-function stepsOf({ state }: Seen, run: StoredData, holder: Holder | undefined): Draft[] {
+function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined): Draft[] {
   const details = (holder?.details ?? {}) as LeaseDetails;
   const begun = begunOf(run, details);
   // The error of a step that runs at most once is stored before it begins.
@@ -265,42 +265,42 @@ function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string
   return new Map([...(run.begun ?? []), ...later].map((one) => [one.op, one]));
 }
 
-export function openWaits(seen: Seen): Draft[] {
-  return waitsOf(seen, []);
+export function openWaits(view: RunView): Draft[] {
+  return waitsOf(view, []);
 }
 
 /** Also those that have fired, if no worker has recorded that yet. */
-function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
-  const { state, run, ownId } = seen;
+function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
+  const { state, run, ownId } = view;
   const since = sinceOf(run ?? {});
   const recorded = new Set(entries.map(({ op }) => op));
   const waits = state.Selects.flatMap((select): Draft[] => {
     const { ID, Result } = select;
     if (!isOperation(readPlaceName(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
-    const cases = casesOf(select, seen);
+    const cases = casesOf(select, view);
     const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
-    if (Result === undefined) return [{ ...openWait(ID, cases, seen), ...times }];
+    if (Result === undefined) return [{ ...openWait(ID, cases, view), ...times }];
     // A checkpoint leaves the selects of the hand-out in the state.
     if (state.Status === "running" && !since.has(ID)) return [];
     const { At: at, Case, Data, Closed } = Result;
     const entry = { op: ID, is: labelOfBodies(cases), at, case: Case, ...(Closed && { closed: Closed }) };
-    const fired = waitRecord(Data === undefined ? entry : { ...entry, data: Data }, cases, seen);
+    const fired = waitRecord(Data === undefined ? entry : { ...entry, data: Data }, cases, view);
     const isUnread = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
     return [{ ...fired, ...times, ...(isUnread && { Status: "unread" }) }];
   });
-  const held = isEnd(seen.status)
-    ? heldSignals(ownId, run, seen.done)
+  const held = isEnd(view.status)
+    ? heldSignals(ownId, run, view.done)
     : [...(run?.unfinished ?? []), ...(run?.received ?? [])];
   const received = held.flatMap(({ Op, Chan, Data, Select }): Draft[] => {
     if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];
-    const message = openWait(`unread.${Select}`, [{ Op, Chan }], seen);
-    return [{ ...message, Status: "unread", ...letterOut(letterOf(Data)) }];
+    const message = openWait(`unread.${Select}`, [{ Op, Chan }], view);
+    return [{ ...message, Status: "unread", ...storedSignalOut(storedSignalOf(Data)) }];
   });
   return [...waits, ...received];
 }
 
 /** The cases of a select as a journal names them. */
-export function casesOf({ Cases }: SelectOut, { space }: Pick<Seen, "space">): CaseShape[] {
+export function casesOf({ Cases }: SelectOut, { space }: Pick<RunView, "space">): CaseShape[] {
   const local = (name: string) => (name.startsWith(space) ? name.slice(space.length) : name);
   return Cases.map(({ Op, Chan, Needs }) => {
     if (Needs) return { Op, Needs: Needs.map(({ Limit }) => ({ Limit: local(Limit) })) };
@@ -342,7 +342,7 @@ function inOrder(drafts: readonly Draft[]): Draft[] {
   return ordered;
 }
 
-function finished(draft: Draft, { space }: Seen, page: Pick<Page, "values" | "problem" | "limit">): RecordOut {
+function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | "problem" | "limit">): RecordOut {
   const { values, problem, limit } = page;
   const { Op, Kind, Name, Status, From, Output, Error, ...others } = draft;
   // A call has the operation of its start, and its wait is the next one.

@@ -6,7 +6,7 @@ import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
 import { gateChannel, isOfLimit, readGateId, readQueueChannel, readRuleId } from "../../protocol/frozen/limits.js";
 import { resultOwner, splitId } from "../../protocol/frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { isAnswerOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
+import { isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
 import { caseOps } from "../format/operation.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
@@ -22,7 +22,7 @@ export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly 
   const request = requestNameIn(Chan, names);
   if (request !== undefined)
     return Op === "send" ? `${owner} to take the request ${request}` : `the request ${request}`;
-  if (isAnswerOf(owner, Chan)) return `the answer of ${owner}`;
+  if (isReplyOf(owner, Chan)) return `the answer of ${owner}`;
   if (Op === "send") {
     if (Chan === inboxChannel(owner)) return `its turn at ${owner}`;
     return isInboxOf(owner, Chan) ? `${owner} to take the signal ${inboxName(owner, Chan, names)}` : undefined;
@@ -83,8 +83,8 @@ export const placesMax = 10_000;
 /** The gate that a run waits for at this channel: in one of its queues, or for its answer. */
 export function gateAt(chan: unknown): string | undefined {
   if (typeof chan !== "string" || !isOfLimit(chan)) return undefined;
-  const answer = gateChannel("", "answer");
-  return chan.endsWith(answer) ? chan.slice(0, -answer.length) : readQueueChannel(chan)?.gate;
+  const reply = gateChannel("", "answer");
+  return chan.endsWith(reply) ? chan.slice(0, -reply.length) : readQueueChannel(chan)?.gate;
 }
 
 /** A run that waits for a limit of its definition. */

@@ -66,7 +66,7 @@ export async function wokenByTimer([first, second]: readonly [string, string, st
 export async function wokenByCallback(apis: readonly [string, string, string], secret: string): Promise<void> {
   heading("A process is woken by a callback: the answer of the HTTP server is the put-back");
   const calls: { signed: boolean; body: Json }[] = [];
-  const server = createServer((request, response) => void answer(request, response, secret, calls));
+  const server = createServer((request, response) => void respond(request, response, secret, calls));
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
@@ -93,7 +93,7 @@ export async function wokenByCallback(apis: readonly [string, string, string], s
 }
 
 /** Handles a callback like the server of a user: checks the signature, and answers with the new state. */
-async function answer(
+async function respond(
   request: IncomingMessage,
   response: ServerResponse,
   secret: string,

@@ -19,7 +19,7 @@ import { Slots } from "./slots.js";
 import { withoutSuspects } from "./suspects.js";
 import { activityOf, toolNamed } from "./tool-kinds.js";
 import { answerCall } from "./tools.js";
-import type { Answer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
+import type { ModelAnswer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
 
 const defaultStepsMax = 20;
@@ -97,7 +97,7 @@ async function converse(p: ProcessContext, options: Options, ownIds: Set<string>
   }
 }
 
-function pastOf(answer: Answer, ends: readonly (Outcome | undefined)[]): PastRound {
+function pastOf(answer: ModelAnswer, ends: readonly (Outcome | undefined)[]): PastRound {
   const outcomes = ends.map((outcome) => outcome ?? { parts: [] });
   const results = outcomes.flatMap(({ parts }) => parts);
   const messages: ResponseMessage[] = [];
@@ -124,8 +124,8 @@ function planOf({ options, past }: Round): Plan {
   };
 }
 
-async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): Promise<Answer> {
-  const call = async (step: StepContext): Promise<Answer> => {
+async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): Promise<ModelAnswer> {
+  const call = async (step: StepContext): Promise<ModelAnswer> => {
     const answer = await callModel(round, new CallIds(p, ownIds), step);
     // An activity starts with the commit of this step, so the answer to that would tell of a cancellation too late.
     if (answer.calls.some(({ toolName }) => activityOf(toolNamed(round.options.tools, toolName))))
@@ -146,7 +146,10 @@ async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): P
 }
 
 /** Waits for all calls also after an error, so that nothing is published after the end of the message. */
-async function answerCalls(p: ProcessContext, { round, answer, plan }: { round: Round; answer: Answer; plan: Plan }) {
+async function answerCalls(
+  p: ProcessContext,
+  { round, answer, plan }: { round: Round; answer: ModelAnswer; plan: Plan },
+) {
   const { calls } = answer;
   const hasQuestion = calls.some(({ approval }) => approval !== undefined && approval.approved === undefined);
   // No call waits behind a question, because a page sends its decisions only when all other calls have ended.

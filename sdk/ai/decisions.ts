@@ -1,7 +1,7 @@
 /**
  * Passes the decisions of a page to the run of a turn. They count only for the calls that its answer has asked about.
  */
-import { unless } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 import { inboxOf, publishedSoFar } from "./answer.js";
 import { Refusal } from "./asks.js";
 import { Chunks, type Turn } from "./chunks.js";
@@ -36,7 +36,7 @@ export async function decide(reader: Reader, turn: Turn, decisions: readonly Dec
     const said = { approved, ...(reason !== undefined && { reason }) };
     // Of two decisions about one question, only the first is stored.
     const { requestId } = question;
-    await client.tell(turn.runId, inboxOf(question, turn), said, { requestId, signal }).catch(unless("ended"));
+    await client.tell(turn.runId, inboxOf(question, turn), said, { requestId, signal }).catch(ignoring("ended"));
   }
   return Math.max(...decided.map(({ question }) => question.from));
 }

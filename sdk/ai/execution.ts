@@ -14,13 +14,13 @@ import { contextsOf, toolSettingsOf, toolTimeoutMs } from "./options.js";
 import { toolSettingOf, type ToolSetting } from "./preparation.js";
 import { isSearch } from "./search.js";
 import { callIn } from "./step-result.js";
-import type { Answer, Call, Options, Round } from "./types.js";
+import type { ModelAnswer, Call, Options, Round } from "./types.js";
 import { progressWriter } from "./ui.js";
 
 /** A call, with the answer that has it. */
 export interface Asked {
   readonly round: Round;
-  readonly answer: Answer;
+  readonly answer: ModelAnswer;
   readonly call: Call;
 }
 

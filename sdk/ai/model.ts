@@ -17,13 +17,13 @@ import { asOrdinary, withFoundTools } from "./search.js";
 import { checkFits } from "./size.js";
 import { reportOf } from "./step-result.js";
 import { withoutSuspects } from "./suspects.js";
-import type { Answer, Call, Options, Prepared, Round } from "./types.js";
+import type { ModelAnswer, Call, Options, Prepared, Round } from "./types.js";
 import { write } from "./ui.js";
 
 type Part = TextStreamPart<ToolSet>;
 
 /** The model gets the whole chat. Only if it refuses that, it gets a second request without the suspects. */
-export async function callModel(round: Round, ids: CallIds, step: StepContext): Promise<Answer> {
+export async function callModel(round: Round, ids: CallIds, step: StepContext): Promise<ModelAnswer> {
   const { options } = round;
   if (step.attempt > 1) await write(step, options, { type: "reset-step" });
   try {
@@ -39,7 +39,7 @@ export async function callModel(round: Round, ids: CallIds, step: StepContext): 
   }
 }
 
-async function request(round: Round, ids: CallIds, step: StepContext): Promise<Answer> {
+async function request(round: Round, ids: CallIds, step: StepContext): Promise<ModelAnswer> {
   const { signal } = step;
   signal.throwIfAborted();
   const ended = new AbortController();
@@ -56,7 +56,12 @@ async function request(round: Round, ids: CallIds, step: StepContext): Promise<A
   }
 }
 
-async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abortSignal: AbortSignal): Promise<Answer> {
+async function streamAnswer(
+  round: Round,
+  ids: CallIds,
+  step: StepContext,
+  abortSignal: AbortSignal,
+): Promise<ModelAnswer> {
   const { options } = round;
   const { model, output, tools = {} } = options;
   const start = await startOf(round);
@@ -85,7 +90,7 @@ async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abort
     throw new Error("the stream ended before the answer was complete");
   const calls = callsOf(last, tools, shownIds);
   const content = contentOf(last, calls);
-  const answer: Answer = {
+  const answer: ModelAnswer = {
     ...{ usage: usageOf(last.usage), finishReason, content, calls },
     ...(awaitsProvider(round, content) && { isDeferred: true }),
     ...(output && calls.length === 0 && finishReason === "stop" && { output: await result.output }),
@@ -127,18 +132,18 @@ function isLive(part: Part): boolean {
 }
 
 /** A request for approval stays only if the provider has made it: `streamText` would act on the others again. */
-function contentOf({ response }: StepResult<ToolSet>, calls: readonly Call[]): Answer["content"] {
+function contentOf({ response }: StepResult<ToolSet>, calls: readonly Call[]): ModelAnswer["content"] {
   const parts = response.messages.flatMap(({ role, content }) =>
     role === "assistant" && typeof content !== "string" ? content : [],
   );
   const kept = parts.filter(
     (part) => part.type !== "tool-approval-request" || calls.some((one) => one.providerApprovalId === part.approvalId),
   );
-  return plain(kept) as unknown as Answer["content"];
+  return plain(kept) as unknown as ModelAnswer["content"];
 }
 
 /** Whether the provider still owes the result of a tool that it runs, from this model call or an earlier one. */
-function awaitsProvider({ options: { tools = {} }, past }: Round, content: Answer["content"]): boolean {
+function awaitsProvider({ options: { tools = {} }, past }: Round, content: ModelAnswer["content"]): boolean {
   const owed = new Set<string>();
   const earlier = past.flatMap(({ answer, outcomes }) => [
     ...answer.content,

@@ -5,9 +5,9 @@ import type { UIMessage } from "ai";
 import type { Json } from "../../protocol/responses.js";
 import { edited, type Edit, type HistoryLink, type Message } from "../../runs/format/history.js";
 import { valueBytesMax, type Escaped } from "../../protocol/large-values.js";
-import { isEnd, type Seen } from "../../runs/views/summary.js";
+import { isEnd, type RunView } from "../../runs/views/summary.js";
 import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../client/histories.js";
-import { isSlctError, unless } from "../values/errors.js";
+import { isSlctError, ignoring } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
 import { sizeOf, sizeText, survey } from "../values/size.js";
@@ -67,7 +67,9 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
 
 /** A repair may have revived the turn just before it got its successor. runs/requests/rewind/later-turns.ts refuses later ones. */
 async function stopIfRevived(chat: Chat, turn: Turn): Promise<void> {
-  const run = await chat.client.getRun(turn.runId, { values: "none", signal: chat.signal }).catch(unless("not_found"));
+  const run = await chat.client
+    .getRun(turn.runId, { values: "none", signal: chat.signal })
+    .catch(ignoring("not_found"));
   if (run && !isEnd(run.Status)) await stop(chat, turn);
 }
 
@@ -85,11 +87,11 @@ async function lastSeen(chat: Chat, seen: Ask["seen"]): Promise<Turn | "outdated
 
 async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask): Promise<Input> {
   const { access, signal } = chat;
-  const seen = await endTurn(chat, last);
-  const link = linkOf(seen);
-  const before = link ? undefined : await messagesOf(chat, seen);
+  const view = await endTurn(chat, last);
+  const link = linkOf(view);
+  const before = link ? undefined : await messagesOf(chat, view);
   const bytesBefore = link?.bytes ?? sizeOf(before ?? []);
-  const { answer, hasNewWorker } = await answerOf(chat, last, seen, bytesBefore);
+  const { answer, hasNewWorker } = await answerOf(chat, last, view, bytesBefore);
   const question = stored(message);
   const edit: Edit = { added: [answer, question], removed };
   const bytes = bytesBefore + sizeOf(edit.added);
@@ -98,7 +100,7 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   if (link && bytes <= valueBytesMax && !isCalled && (await isAtEnd(access, link, { signal })))
     return { messages: [question], link: await extendHistory(access, { ...link, bytes }, edit, { signal }) };
 
-  const messages = edited(before ?? (await messagesOf(chat, seen)), edit);
+  const messages = edited(before ?? (await messagesOf(chat, view)), edit);
   const size = sizeOf(messages);
   if (size > valueBytesMax)
     throw new Refusal(413, `A chat can have at most ${sizeText(valueBytesMax)}. Remove messages, or begin a new one.`);
@@ -109,12 +111,12 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
 }
 
 /** The answer of a turn as the chat keeps it, and whether its worker could read a history. */
-async function answerOf(chat: Chat, turn: Turn, seen: Seen, bytesBefore: number) {
+async function answerOf(chat: Chat, turn: Turn, view: RunView, bytesBefore: number) {
   const { access, signal } = chat;
-  const hasLink = linkOf(seen) !== undefined;
+  const hasLink = linkOf(view) !== undefined;
   const shown = await shownAnswer(chat, turn);
-  const isPlain = hasLink && seen.status === "completed" && !shown.needsJournal;
-  const journal = isPlain ? [] : await journalOf(access, seen, { signal });
+  const isPlain = hasLink && view.status === "completed" && !shown.needsJournal;
+  const journal = isPlain ? [] : await journalOf(access, view, { signal });
   const hasNewWorker = hasLink || hasWorkerForHistories(journal);
   const told = await storedAnswer(chat, shown, journal);
   // Without what the model was told, the answer has only notes in place of long outputs.

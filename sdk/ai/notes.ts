@@ -2,10 +2,10 @@
  * What a model call notes for the timeline.
  */
 import type { Path, StepNotes, StepSummary } from "../../runs/format/run.js";
-import type { Answer } from "./types.js";
+import type { ModelAnswer } from "./types.js";
 
 /** A model call shows its tokens, and `{ text, calls, reasoning }` without the empty ones. */
-export function modelNotes({ content, usage }: Answer): StepNotes {
+export function modelNotes({ content, usage }: ModelAnswer): StepNotes {
   const text: Path[] = [];
   const reasoning: Path[] = [];
   const calls: StepSummary[] = [];

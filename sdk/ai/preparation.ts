@@ -11,7 +11,7 @@ import { changedMessages, messagesChange } from "./messages-change.js";
 import { plain, withUrls } from "./plain.js";
 import { stepResultOf } from "./step-result.js";
 import { forModel } from "./told.js";
-import type { Answer, Live, Prepared, ResponseMessage, Round } from "./types.js";
+import type { ModelAnswer, Live, Prepared, ResponseMessage, Round } from "./types.js";
 
 type Prepare = PrepareStepFunction<ToolSet>;
 type Overrides = Awaited<ReturnType<Prepare>>;
@@ -58,7 +58,7 @@ export async function startOf(round: Round): Promise<Start> {
   return start;
 }
 
-export async function toolSettingOf(round: Round, answer: Answer): Promise<ToolSetting> {
+export async function toolSettingOf(round: Round, answer: ModelAnswer): Promise<ToolSetting> {
   const start = await startOf(round);
   const { activeTools = round.options.activeTools, hasSandbox } = answer.prepared ?? {};
   const sandbox = hasSandbox ? (await liveOf(round, start)).sandbox : start.experimental_sandbox;
@@ -110,7 +110,7 @@ function knownMessages({ messages, initialMessages, responseMessages }: Start): 
   return [...messages, ...initialMessages, ...responseMessages];
 }
 
-async function carriedBy(round: Round, start: Start, { prepared = {} }: Answer): Promise<Carried> {
+async function carriedBy(round: Round, start: Start, { prepared = {} }: ModelAnswer): Promise<Carried> {
   const live = [prepared.toolsContext, prepared.runtimeContext].some(needsLive)
     ? await liveOf(round, start)
     : undefined;

@@ -5,7 +5,7 @@ import { DefaultGeneratedFile } from "ai";
 import type { ContentPart, LanguageModelUsage, StepResult, ToolSet } from "ai";
 import { plain } from "./plain.js";
 import { toolNamed } from "./tool-kinds.js";
-import type { Answer, Call, PastRound, Report } from "./types.js";
+import type { ModelAnswer, Call, PastRound, Report } from "./types.js";
 
 type Step = StepResult<ToolSet>;
 type Part = ContentPart<ToolSet>;
@@ -48,7 +48,7 @@ export function stepResultOf(
 }
 
 /** For a call that was made without `prepareStep`, or by a worker of 0.3.0. */
-function emptyReport({ usage }: Answer): Report {
+function emptyReport({ usage }: ModelAnswer): Report {
   const { cacheReadTokens, reasoningTokens, ...totals } = usage;
   const details = { inputTokenDetails: { cacheReadTokens }, outputTokenDetails: { reasoningTokens } };
   return {
@@ -61,7 +61,7 @@ function emptyReport({ usage }: Answer): Report {
 }
 
 /** A message calls `providerOptions` what a step calls `providerMetadata`. */
-function partOf(stored: Answer["content"][number], answer: Answer, tools: ToolSet): Part[] {
+function partOf(stored: ModelAnswer["content"][number], answer: ModelAnswer, tools: ToolSet): Part[] {
   if (stored.type === "tool-approval-request") return [];
   const { providerOptions, ...rest } = stored;
   const metadata = providerOptions && { providerMetadata: providerOptions };
@@ -110,6 +110,6 @@ function traitsOf({ toolName }: Pick<Call, "toolName">, tools: ToolSet): object 
 }
 
 /** The call as the model's message has it. */
-export function callIn({ content }: Answer, toolCallId: string) {
+export function callIn({ content }: ModelAnswer, toolCallId: string) {
   return content.filter((part) => part.type === "tool-call").find((part) => part.toolCallId === toolCallId);
 }

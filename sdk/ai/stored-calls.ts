@@ -10,13 +10,13 @@ import type { Client } from "../client.js";
 import { codingOf, serviceOf, type Access } from "../client/access.js";
 import { journalOf, seeTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
-import { unless } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import type { Chunks, Turn } from "./chunks.js";
 import { agentSteps, notBegunCode } from "./names.js";
 import { plain } from "./plain.js";
 import { stopped } from "./progress.js";
-import type { Answer, Call } from "./types.js";
+import type { ModelAnswer, Call } from "./types.js";
 import { shown } from "./ui.js";
 
 export interface Reader {
@@ -49,7 +49,7 @@ export async function storedCalls(
   const found: StoredCall[] = [];
   for (const step of new Set(steps.values())) {
     const entry = journal.find(({ op }) => op === step);
-    const { calls = [] } = ((await resultIn(reader, entry))?.value ?? {}) as Partial<Answer>;
+    const { calls = [] } = ((await resultIn(reader, entry))?.value ?? {}) as Partial<ModelAnswer>;
     for (const [at, call] of calls.entries()) {
       if (steps.get(call.shownId) !== step) continue;
       const branch = step.replace(/\d+$/, (last) => `${Number(last) + 1 + at}.`);
@@ -64,20 +64,20 @@ export async function storedEnds(reader: Reader, { runId }: Turn, chunks: Chunks
   const { access, signal } = reader;
   const { running } = chunks;
   if (running.size === 0) return [];
-  const seen = await seeTurn(access, runId, { signal });
-  const journal = await journalOf(access, seen, { signal });
+  const view = await seeTurn(access, runId, { signal });
+  const journal = await journalOf(access, view, { signal });
   const calls = await storedCalls(reader, journal, running);
   const ends: UIMessageChunk[] = [];
   for (const [toolCallId, step] of running) {
     const entries = calls.find(({ shownId }) => shownId === toolCallId)?.entries ?? [];
     // A tool begins only when the answer of the model is stored. A repair may have removed that answer since.
-    const isUnanswered = seen.run?.retried === undefined && endsBefore(journal, step);
+    const isUnanswered = view.run?.retried === undefined && endsBefore(journal, step);
     if ((isUnanswered || isAborted(journal, step)) && !chunks.ofProvider.has(toolCallId) && !entries.some(hasBegun))
       ends.push({ type: "tool-output-error", toolCallId, errorText: stopped });
   }
   for (const call of calls) {
     const toolCallId = call.shownId;
-    const output = await outputOf(reader, call, seen.state.UpdatedAt + stopMsMax);
+    const output = await outputOf(reader, call, view.state.UpdatedAt + stopMsMax);
     const error = call.entries.filter(isOfTool).map(errorOf).at(0);
     if (output) ends.push({ type: "tool-output-available", toolCallId, output: shown(plain(output.value)) });
     else if (error && !error.maybeDone && !interruptions.includes(error.code))
@@ -96,7 +96,7 @@ export async function outputOf(reader: Reader, { entries }: StoredCall, deadline
   const child = entries.find((entry) => entry.child !== undefined)?.child;
   if (own || child === undefined) return resultIn(reader, own);
   const options = { values: "none", signal } as const;
-  let run = await client.getRun(child, options).catch(unless("not_found", "forbidden"));
+  let run = await client.getRun(child, options).catch(ignoring("not_found", "forbidden"));
   const wait = Math.floor(Math.min(deadlineMs - serviceOf(access, { signal }).nowMs(), stopMsMax));
   if (run?.Status === "running" && wait > 0) run = await client.getRun(child, { ...options, until: "ended", wait });
   return run?.Status === "completed" ? { value: await client.result(child, { signal }) } : undefined;

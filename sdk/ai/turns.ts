@@ -8,7 +8,7 @@ import type { UIMessage } from "ai";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { isHistoryLink, type HistoryLink, type Message } from "../../runs/format/history.js";
 import { returnedIn } from "../../runs/format/run.js";
-import { isEnd, type Seen } from "../../runs/views/summary.js";
+import { isEnd, type RunView } from "../../runs/views/summary.js";
 import type { StartOptions } from "../client.js";
 import { codingOf } from "../client/access.js";
 import { seeTurn } from "../client/histories.js";
@@ -69,7 +69,7 @@ export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> 
  * Cancels the answer if it goes on, and terminates it if its code cannot end it. One that is only slow is left to end by
  * itself, so that its compensations run.
  */
-export async function endTurn(chat: Chat, turn: Turn): Promise<Seen> {
+export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   const { client, access, signal } = chat;
   if (turn.hasEnded) return seeTurn(access, turn.runId, { signal });
   await stop(chat, turn);
@@ -89,12 +89,12 @@ function isStuck({ Status, LastDetails }: StateOut): boolean {
   return Status === "paused" || code === "no_version" || code === "code_changed";
 }
 
-export function linkOf({ run }: Seen): HistoryLink | undefined {
+export function linkOf({ run }: RunView): HistoryLink | undefined {
   return isHistoryLink(run?.input) ? run.input : undefined;
 }
 
 /** The messages up to the question of a turn, as they are stored. */
-export async function messagesOf({ access, signal }: Chat, { state, run }: Seen): Promise<Message[]> {
+export async function messagesOf({ access, signal }: Chat, { state, run }: RunView): Promise<Message[]> {
   const { input } = (await read(codingOf(access, { signal }), { input: run?.input ?? null })) as { input: Json };
   if (Array.isArray(input)) return input as Message[];
   throw new TypeError(

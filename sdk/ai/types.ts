@@ -1,7 +1,7 @@
 /**
  * What the parts of an agent tell each other, and what the journal keeps of a model call.
  *
- * Workers of 0.3.0 write and read an {@link Answer} too, so its new members are optional.
+ * Workers of 0.3.0 write and read an {@link ModelAnswer} too, so its new members are optional.
  */
 import type { AssistantModelMessage, FinishReason, Instructions, ModelMessage, ProviderMetadata } from "ai";
 import type { Experimental_SandboxSession, StepResult, ToolContent, ToolSet, UIMessage } from "ai";
@@ -24,7 +24,7 @@ export interface Round {
 }
 
 export interface PastRound {
-  readonly answer: Answer;
+  readonly answer: ModelAnswer;
   /** One for each of its calls. */
   readonly outcomes: readonly Outcome[];
   /** What it has added to the chat. */
@@ -32,7 +32,7 @@ export interface PastRound {
 }
 
 /** The result of the step `model`. */
-export interface Answer {
+export interface ModelAnswer {
   readonly usage: AgentUsage;
   readonly finishReason: FinishReason;
   readonly content: Exclude<AssistantModelMessage["content"], string>;
@@ -107,7 +107,7 @@ export interface Live {
   readonly sandbox: Experimental_SandboxSession | undefined;
 }
 
-/** The members of a `StepResult` that do not follow from the rest of an {@link Answer}. */
+/** The members of a `StepResult` that do not follow from the rest of an {@link ModelAnswer}. */
 export interface Report extends Pick<
   StepResult<ToolSet>,
   "callId" | "model" | "rawFinishReason" | "usage" | "performance" | "warnings"

@@ -2,7 +2,7 @@
  * What the calls about runs are built on.
  */
 import type { TokenOut } from "../../protocol/inspection.js";
-import type { JournalIndexes, Service } from "../../runs/requests/service.js";
+import type { JournalIndexes, StateApi } from "../../runs/requests/service.js";
 import { codecForAll, decode, type Codecs } from "../values/codec.js";
 import { write, writeShared, type Coding } from "../values/coding.js";
 import { SlctError } from "../values/errors.js";
@@ -81,7 +81,7 @@ export function codingOf({ codecs, store, histories }: Access, { signal, timeout
  * For the functions of runs/. They make several requests, and each gets a Request-Id of its own. As in a node, they get the
  * references of large values, and not the values.
  */
-export function serviceOf(access: Access, options: ReadOptions): Service {
+export function serviceOf(access: Access, options: ReadOptions): StateApi {
   const { requester, clock, codecs, newSeed } = access;
   return {
     get indexes() {

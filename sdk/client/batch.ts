@@ -4,7 +4,7 @@
  * Every member is safe to repeat. So a member that the batch cannot serve is simply sent again, alone.
  */
 import { Cutoff } from "./cutoff.js";
-import { isOk, type Answer, type Exchange, type Head, type Sent } from "./exchange.js";
+import { isOk, type HttpResponse, type Exchange, type Head, type Sent } from "./exchange.js";
 
 export interface Member {
   /** Its text in the batch. */
@@ -12,7 +12,7 @@ export interface Member {
   readonly waits: boolean;
   readonly cutoff: Cutoff;
   /** Without an answer, it has to be sent alone. */
-  readonly resolve: (answer?: Answer) => void;
+  readonly resolve: (response?: HttpResponse) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -43,12 +43,12 @@ export class Batch {
     const body = `{"Requests":[${Array.from(this.#open.values(), ({ item }) => item).join()}]}`;
     const onLines = inLines ? (text: string, head: Head) => this.#readLines(text, head) : undefined;
     try {
-      const answer = await exchange(url, { method: "POST", headers, body, cutoff: this.#cutoff, onLines });
-      if (isOk(answer) && inLines) this.#readLines(answer.text, answer);
-      else if (isOk(answer)) this.#readWhole(answer);
+      const response = await exchange(url, { method: "POST", headers, body, cutoff: this.#cutoff, onLines });
+      if (isOk(response) && inLines) this.#readLines(response.text, response);
+      else if (isOk(response)) this.#readWhole(response);
       // For example, one bad body refuses a whole batch.
       this.#dismiss();
-      return answer.status;
+      return response.status;
     } catch (error) {
       for (const { reject } of this.#open.values()) reject(error);
       this.#cutoff.cut(error);
@@ -56,11 +56,11 @@ export class Batch {
     }
   }
 
-  #readWhole(whole: Answer): void {
+  #readWhole(whole: HttpResponse): void {
     const { Answers } = JSON.parse(whole.text) as { Answers: readonly (Outcome & { Body: unknown })[] };
     for (const [position, { Status, Index, Body }] of Answers.entries()) {
       const Warning = position === 0 ? whole.headers.get("slct-warning") : undefined;
-      this.#take(position)?.resolve(answerIn(whole, { Status, Index, Warning }, JSON.stringify(Body)));
+      this.#take(position)?.resolve(responseIn(whole, { Status, Index, Warning }, JSON.stringify(Body)));
     }
   }
 
@@ -72,8 +72,8 @@ export class Batch {
       if (line === "") continue;
       const at = line.indexOf(bodyMark);
       const outcome = JSON.parse(at < 0 ? line : `${line.slice(0, at)}}`) as Outcome & { Request: number };
-      const answer = at < 0 ? undefined : answerIn(head, outcome, line.slice(at + bodyMark.length, -1));
-      this.#take(outcome.Request)?.resolve(answer);
+      const response = at < 0 ? undefined : responseIn(head, outcome, line.slice(at + bodyMark.length, -1));
+      this.#take(outcome.Request)?.resolve(response);
     }
     if (this.#isDeserted) this.#withdrawSoon();
   }
@@ -108,7 +108,7 @@ export class Batch {
 }
 
 /** The answer that the request would have got alone. */
-function answerIn(whole: Head, { Status: status, Index, Warning }: Outcome, text: string): Answer {
+function responseIn(whole: Head, { Status: status, Index, Warning }: Outcome, text: string): HttpResponse {
   const get = (name: string) => {
     switch (name) {
       case "slct-index":

@@ -5,7 +5,7 @@
 import { linesMax, linesPath, probeMs } from "../../protocol/batch.js";
 import { Batch, type Member } from "./batch.js";
 import { Cutoff } from "./cutoff.js";
-import type { Answer, Exchange, Sent } from "./exchange.js";
+import type { HttpResponse, Exchange, Sent } from "./exchange.js";
 
 /** `whole` is for a proxy that holds lines back, or does not know their route. */
 type Form = "lines" | "whole";
@@ -59,7 +59,7 @@ export class Batcher {
   }
 
   /** @param path with its query */
-  async send(path: string, sent: Sent): Promise<Answer> {
+  async send(path: string, sent: Sent): Promise<HttpResponse> {
     const request = `${sent.method} ${path}`;
     if (!fitsLines.test(request)) return this.#single(this.#endpoint + path, sent);
     this.#underWay += 1;
@@ -68,8 +68,8 @@ export class Batcher {
       const beganMs = Date.now();
       if (Math.abs(beganMs - this.#probedAtMs) >= probeEveryMs) void this.#probe(sent);
       const fits = this.#form === "lines" || fitsWhole.test(request);
-      const answer = fits ? await this.#join(path, sent) : undefined;
-      if (answer) return answer;
+      const response = fits ? await this.#join(path, sent) : undefined;
+      if (response) return response;
       if (sent.cutoff.isCut) throw sent.cutoff.reason;
       return await this.#single(this.#endpoint + withRestOfWait(path, Date.now() - beganMs), sent);
     } finally {
@@ -78,7 +78,7 @@ export class Batcher {
   }
 
   /** Undefined if the request has to go alone. */
-  #join(path: string, sent: Sent): Promise<Answer | undefined> | undefined {
+  #join(path: string, sent: Sent): Promise<HttpResponse | undefined> | undefined {
     const { method, headers, body = "null", cutoff } = sent;
     const { "request-id": RequestId, "if-match": tag } = headers;
     if (typeof body !== "string" || body.length > bodyLengthMax) return undefined;

@@ -9,7 +9,7 @@ import { encodeSent } from "../values/encoded-values.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
 import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
-import { isSlctError, SlctError, unless } from "../values/errors.js";
+import { isSlctError, SlctError, ignoring } from "../values/errors.js";
 import { inLegs, pages } from "./request.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
@@ -64,7 +64,7 @@ function plainCalls(requester: Requester, codecs: Codecs) {
   ): Promise<ResultOut> {
     const result = await inLegs(requester, options.wait ?? 0, async ({ waitMs, elapsedMs }) => {
       const { path, body } = request(elapsedMs);
-      return requester.call<ResultOut>("POST", path, options, { body, waitMs }).catch(unless("not_ready"));
+      return requester.call<ResultOut>("POST", path, options, { body, waitMs }).catch(ignoring("not_ready"));
     });
     if (result === undefined) throw notReady(cases, options.wait);
     return decodeResult(codecs, result);

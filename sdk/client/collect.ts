@@ -5,7 +5,7 @@
  * deletes them some time after it. Those of processes that ended in cluster version 1 stay until they are collected.
  */
 import type { Access } from "./access.js";
-import { unless } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -40,9 +40,9 @@ export function collectCalls({ calls }: Access) {
         if (!isGone) continue;
         // A parent may still ask for this result. A list also shows channels whose owners are gone, but a read does not.
         const mayBeOwned = Owners !== undefined && Chan === resultChannel(id);
-        if (mayBeOwned && (await calls.getChannel(Chan, options).catch(unless("not_found")))) continue;
+        if (mayBeOwned && (await calls.getChannel(Chan, options).catch(ignoring("not_found")))) continue;
         // Somebody may have begun to wait at the channel, or have deleted it.
-        await calls.deleteChannel(Chan, options).then(() => (deleted += 1), unless("busy", "not_found"));
+        await calls.deleteChannel(Chan, options).then(() => (deleted += 1), ignoring("busy", "not_found"));
       }
       return deleted;
     },

@@ -4,7 +4,7 @@
  * That `fetch` spends most of its time on web streams, and leaves the network to the global dispatcher of undici. This
  * file asks the same dispatcher, so proxies, certificates and tracers that a program has set up still apply.
  */
-import { exchangeBy, isInLines, type Answer, type Exchange, type Sent } from "./exchange.js";
+import { exchangeBy, isInLines, type HttpResponse, type Exchange, type Sent } from "./exchange.js";
 
 /** Version 1 of the interface, which later releases of undici keep under this key. */
 const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
@@ -164,7 +164,7 @@ function headersOf(raw: Parameters<Handler["onHeaders"]>[1]): Map<string, string
   return headers;
 }
 
-async function decoded({ status, headers, bytes }: Received): Promise<Answer> {
+async function decoded({ status, headers, bytes }: Received): Promise<HttpResponse> {
   const isPacked = bytes.length > 0 && /^(x-)?gzip$/i.test(headers.get("content-encoding") ?? "");
   if (!isPacked) return { status, headers, text: utf8.decode(bytes) };
   const unpacked = new Blob([new Uint8Array(bytes)]).stream().pipeThrough(new DecompressionStream("gzip"));

@@ -24,17 +24,17 @@ export interface Head {
   readonly headers: { get(name: string): string | null | undefined };
 }
 
-export interface Answer extends Head {
+export interface HttpResponse extends Head {
   readonly text: string;
 }
 
 /** Rejects if no whole answer comes. */
-export type Exchange = (url: string, sent: Sent) => Promise<Answer>;
+export type Exchange = (url: string, sent: Sent) => Promise<HttpResponse>;
 
 export function exchangeBy(fetch: Fetch): Exchange {
   return async (url, sent) => {
     const response = await fetch(url, initOf(sent));
-    if (!sent.onLines || !isInLines(response) || !response.body) return answerOf(response);
+    if (!sent.onLines || !isInLines(response) || !response.body) return responseOf(response);
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     for (let piece; !(piece = await reader.read()).done;) sent.onLines(piece.value, response);
     return { status: response.status, headers: response.headers, text: "" };
@@ -51,7 +51,7 @@ export function isInLines({ headers }: Head): boolean {
   return headers.get("content-type")?.startsWith(linesType) ?? false;
 }
 
-export async function answerOf(response: web.Response): Promise<Answer> {
+export async function responseOf(response: web.Response): Promise<HttpResponse> {
   return { status: response.status, headers: response.headers, text: await response.text() };
 }
 

@@ -4,13 +4,13 @@
 import type { Json } from "../../protocol/responses.js";
 import type { RetryOut, RunOut } from "../../protocol/runs.js";
 import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
-import { unless } from "../values/errors.js";
-import { processId, type ProcessRef } from "../values/reference.js";
+import { ignoring } from "../values/errors.js";
+import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type WorkflowRef } from "../values/shape.js";
 import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
 import type { AskOptions, StartAndTellOptions, TellOptions } from "./inboxes.js";
-import type { CancelOptions, ProcessCalls, ResultOptions, StartOptions, VarsOptions } from "./workflows.js";
+import type { CancelOptions, WorkflowCalls, ResultOptions, StartOptions, VarsOptions } from "./workflows.js";
 import type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
 import type { RetryRunOptions } from "./retries.js";
@@ -89,7 +89,7 @@ type OptionalVerbs<Output> = {
 export interface StartedProcess<Output = unknown> extends Started<Output>, OptionalVerbs<Output> {}
 
 /** A definition or a reference that is not from `workflow()`. */
-type ProcessOnly<Input, Output> = ProcessRef<Input, Output> & { readonly "~shape"?: never };
+type EarlierRunMembers<Input, Output> = ProcessRef<Input, Output> & { readonly "~shape"?: never };
 
 /** The calls of a client that return a handle. */
 export interface HandleCalls {
@@ -98,14 +98,16 @@ export interface HandleCalls {
   /** The handle of the run of `workflow` with this key. @throws SlctError `bad_id` */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): RunHandle<Output, D>;
 
-  start<Output>(process: ProcessOnly<null, Output> | ProcessOnly<undefined, Output>): Promise<StartedProcess<Output>>;
+  start<Output>(
+    workflow: EarlierRunMembers<null, Output> | EarlierRunMembers<undefined, Output>,
+  ): Promise<StartedProcess<Output>>;
   start<Output, D extends Shape = Untyped>(
     workflow: WorkflowRef<null, Output, D> | WorkflowRef<undefined, Output, D>,
   ): Promise<StartedRun<Output, D>>;
   /** Starts a run by the name of its workflow. The first worker takes its newest version, and applies its schema to the input. */
   start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedProcess<Output>>;
   start<Input, Output>(
-    process: ProcessOnly<Input, Output>,
+    workflow: EarlierRunMembers<Input, Output>,
     input: Input,
     options?: StartOptions,
   ): Promise<StartedProcess<Output>>;
@@ -127,7 +129,7 @@ export interface HandleCalls {
 
   /** Does the same as for a `workflow()`, for a `process()` or a name. The compiler does not check the name of the signal. */
   startAndTell<Input, Output = Json, T = Json>(
-    process: ProcessOnly<Input, Output> | string,
+    workflow: EarlierRunMembers<Input, Output> | string,
     input: Input,
     name: Topic<T, unknown>,
     value: T,
@@ -154,7 +156,7 @@ export interface HandleCalls {
   ): Promise<StartedRun<Output, D>>;
   // This overload repeats the first one, because a mock takes its type from the last one.
   startAndTell<Input, Output = Json, T = Json>(
-    process: ProcessOnly<Input, Output> | string,
+    workflow: EarlierRunMembers<Input, Output> | string,
     input: Input,
     name: Topic<T, unknown>,
     value: T,
@@ -162,13 +164,13 @@ export interface HandleCalls {
   ): Promise<StartedProcess<Output>>;
 }
 
-type Calls = ProcessCalls & RunCalls;
+type Calls = WorkflowCalls & RunCalls;
 type Given = WorkflowRef<unknown, unknown> | string;
 
 export function handleCalls(calls: Calls): HandleCalls {
   const handles = {
     run: (workflow: Given, key = "") =>
-      withVerbs(calls, workflow, { id: typeof workflow === "string" ? workflow : processId(workflow.name, key) }),
+      withVerbs(calls, workflow, { id: typeof workflow === "string" ? workflow : runIdOf(workflow.name, key) }),
     start: async (workflow: Given, input?: unknown, options?: StartOptions) =>
       withVerbs(calls, workflow, await calls.start(workflow, input, options)),
     async startAndTell(
@@ -220,9 +222,9 @@ function verbsOf(calls: Calls, id: string, declared: Declarations): Omit<RunHand
     ask: (name, value, options) => calls.ask(id, requestOf(declared, name, "input"), value, options),
     cancel: (reason, options) => calls.cancel(id, reason, options),
     terminate: (reason, options) => calls.terminate(id, reason, options),
-    resume: async (options) => (await calls.resumeRun(id, options).catch(unless("ended")))?.Resumed === true,
+    resume: async (options) => (await calls.resumeRun(id, options).catch(ignoring("ended")))?.Resumed === true,
     retry: async ({ dryRun, ...options } = {}) =>
-      dryRun ? Boolean(await calls.previewRetry(id, options).catch(unless("not_failed"))) : calls.retry(id, options),
+      dryRun ? Boolean(await calls.previewRetry(id, options).catch(ignoring("not_failed"))) : calls.retry(id, options),
     reset: (step, options) => calls.reset(id, step, options),
     settle: (step, outcome, options) => calls.settle(id, step, outcome, options),
   };

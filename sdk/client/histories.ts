@@ -6,11 +6,11 @@ import type { BufferOut } from "../../protocol/responses.js";
 import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../runs/format/history.js";
 import { channelPath } from "../../protocol/paths.js";
 import type { JournalEntry } from "../../runs/format/run.js";
-import type { Seen } from "../../runs/views/summary.js";
+import type { RunView } from "../../runs/views/summary.js";
 import { historyPage } from "../../runs/requests/history.js";
-import { get, journalPages, seeRun, withInput } from "../../runs/requests/states.js";
+import { get, journalPages, loadRun, withInput } from "../../runs/requests/states.js";
 import { write } from "../values/coding.js";
-import { unless } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 import type { ReadPage } from "../values/histories.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
 import type { CallOptions } from "./request.js";
@@ -24,7 +24,7 @@ export const historyOption: unique symbol = Symbol.for("slct.history");
 export function pageReader(access: () => Access): ReadPage {
   return async ({ chan, from }, codecs, options) => {
     const service = serviceOf({ ...access(), codecs }, options as CallOptions);
-    return (await historyPage(service, chan, from).catch(unless("not_found"))) ?? [];
+    return (await historyPage(service, chan, from).catch(ignoring("not_found"))) ?? [];
   };
 }
 
@@ -73,24 +73,28 @@ export async function extendHistory(
 }
 
 /** The run of a turn, with its input as it is stored. */
-export async function seeTurn(access: Access, runId: string, options: CallOptions): Promise<Seen> {
+export async function seeTurn(access: Access, runId: string, options: CallOptions): Promise<RunView> {
   const service = serviceOf(access, options);
-  const look = async () => withInput(service, await seeRun(service, runId));
-  const seen = await look();
+  const look = async () => withInput(service, await loadRun(service, runId));
+  const view = await look();
   // Its worker may just have moved the input.
-  return seen.run?.none ? look() : seen;
+  return view.run?.none ? look() : view;
 }
 
 /**
  * The entries of the journal, and of the steps whose results the code has not got, with references in place of large values.
  * It lacks the first one, which may be a copy of the whole input, and is never the result of a model or a tool.
  */
-export async function journalOf(access: Access, { state, run }: Seen, options: CallOptions): Promise<JournalEntry[]> {
+export async function journalOf(
+  access: Access,
+  { state, run }: RunView,
+  options: CallOptions,
+): Promise<JournalEntry[]> {
   const entries = [...(run?.journal ?? [])];
   const readAll = async () => {
     for await (const page of journalPages(serviceOf(access, options), state, 1)) entries.push(...page);
   };
   // A run that goes on can drop entries meanwhile.
-  await readAll().catch(unless("version_mismatch"));
+  await readAll().catch(ignoring("version_mismatch"));
   return [...entries, ...(run?.ended ?? [])];
 }

@@ -3,7 +3,7 @@
  */
 import { withRestart } from "../../runs/format/start.js";
 import type { Json } from "../../protocol/responses.js";
-import { askWaitMs, type Answer } from "../../runs/format/ask.js";
+import { askWaitMs, type AskReply } from "../../runs/format/ask.js";
 import type { ProcessHeaders } from "../../runs/format/run.js";
 import { ask } from "../../runs/requests/ask.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
@@ -14,7 +14,7 @@ import { limitMs, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store } from "../values/json.js";
-import { processId, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { rejectionError } from "../values/shape.js";
 import { sending, survey } from "../values/size.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
@@ -60,14 +60,14 @@ async function messageOf<T>(
   const stored = store(value ?? null, "a signal or a request");
   await validateStored(name, stored);
   await checkUpload(access, { id, value: stored.value }, options);
-  const letter = { ...stored, ...storedHeaders(headers) };
-  return { inbox: topicName(name), letter, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
+  const storedSignal = { ...stored, ...storedHeaders(headers) };
+  return { inbox: topicName(name), storedSignal, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
 }
 
 /** The value that a refusal for the size of a start with a signal should name. */
-function largerOf(id: string, input: Json, { inbox, letter }: Pick<Message, "inbox" | "letter">) {
-  if (survey(input).bytesMax > survey(letter.value).bytesMax) return { what: `the input of ${id}`, value: input };
-  return { what: `the signal ${inbox}`, value: letter.value };
+function largerOf(id: string, input: Json, { inbox, storedSignal }: Pick<Message, "inbox" | "storedSignal">) {
+  if (survey(input).bytesMax > survey(storedSignal.value).bytesMax) return { what: `the input of ${id}`, value: input };
+  return { what: `the signal ${inbox}`, value: storedSignal.value };
 }
 
 export function inboxCalls(access: Access) {
@@ -81,7 +81,7 @@ export function inboxCalls(access: Access) {
       const headers = { ...options.headers };
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const message = await messageOf(access, { id, name }, value, headers, others);
-        await sending(`the signal ${message.inbox}`, message.letter.value, () =>
+        await sending(`the signal ${message.inbox}`, message.storedSignal.value, () =>
           tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true }),
         );
       });
@@ -94,10 +94,10 @@ export function inboxCalls(access: Access) {
       return intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const { inbox, ...message } = await messageOf(access, { id, name }, value, headers, others);
         const asking = { ...message, name: inbox, requestId, waitMs: limitMs(wait) };
-        const answer = await sending(`the request ${inbox}`, message.letter.value, () =>
+        const reply = await sending(`the request ${inbox}`, message.storedSignal.value, () =>
           ask(serviceOf(access, others), id, asking),
         );
-        const read = (await readMessage(codingOf(access, others), answer as unknown as Json)) as unknown as Answer;
+        const read = (await readMessage(codingOf(access, others), reply as unknown as Json)) as unknown as AskReply;
         if ("why" in read) throw rejectionError(read);
         return restore(read) as Json;
       });
@@ -111,13 +111,13 @@ export function inboxCalls(access: Access) {
       value: T,
       options: StartAndTellOptions,
     ): Promise<Started<Output>> {
-      const process = refOf(workflow);
-      if (process.task ?? process.to)
+      const definition = refOf(workflow);
+      if (definition.task ?? definition.to)
         throw new SlctError("bad_request", "client.startAndTell: needs a workflow. Tasks and objects have no inboxes");
       const { id: key, ifEnded, callback: URI, requestId, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
-      const id = processId(process.name, key);
-      const data = withRestart(newData(process, access.newSeed(), copyOfInput(input)), ifEnded);
+      const id = runIdOf(definition.name, key);
+      const data = withRestart(newData(definition, access.newSeed(), copyOfInput(input)), ifEnded);
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
       const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };
@@ -125,7 +125,7 @@ export function inboxCalls(access: Access) {
         const service = serviceOf(access, limits);
         const message = await messageOf(access, { id, name }, value, told.headers, limits);
         await checkUpload(access, { id, value: data.input }, limits);
-        const spawn = newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers });
+        const spawn = newSpawn(definition, id, data, { ...times, labels, priority, headers: start.headers });
         const callback = URI === undefined ? undefined : { Type: 1 as const, URI };
         const call = { ...message, run: await withDefinition(service, spawn), callback, ifEnded, requestId };
         const { what, value: larger } = largerOf(id, data.input, message);

@@ -34,8 +34,8 @@ export function valueStoreOver(transport: Transport, namespace: string | undefin
     },
     async upload(body, sha256, options) {
       const call = { path: `/value/${sha256}`, query: { namespace }, body, waitMs: body.length / bytesPerMs };
-      const answer = await inTurn(() => transport.send({ ...options, ...call, method: "PUT" })).catch(aboutUpload);
-      return (JSON.parse(answer.text) as ValueKeyOut).Key;
+      const response = await inTurn(() => transport.send({ ...options, ...call, method: "PUT" })).catch(aboutUpload);
+      return (JSON.parse(response.text) as ValueKeyOut).Key;
     },
     download: (reference, options) => inTurn(() => download(transport, reference, options)),
   };

@@ -10,7 +10,7 @@ import type { Ask } from "./liveness.js";
 /** A client asks the nodes at most this often, and only if it has sent so many changes in that time. */
 const everyMs = 5000;
 const changesMin = 100;
-const answerMsMax = 1000;
+const responseMsMax = 1000;
 /**
  * An endpoint that has not answered gets no question for a time, because an attempt to connect can keep a program from ending.
  * The time doubles, since the node may only have been slow.
@@ -69,7 +69,7 @@ export class LeaderChoice {
     const spared = this.#spared.get(endpoint);
     if (spared && this.#clock.now() < spared.untilMs) return undefined;
     const question = new AbortController();
-    const cancel = this.#clock.after(answerMsMax, () => question.abort());
+    const cancel = this.#clock.after(responseMsMax, () => question.abort());
     try {
       const head = await this.#ask(endpoint, question.signal);
       this.#spared.delete(endpoint);

@@ -12,7 +12,7 @@ import {
   removeDefinition,
 } from "../../runs/requests/definitions.js";
 import { declareLimits, limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
-import type { Service } from "../../runs/requests/service.js";
+import type { StateApi } from "../../runs/requests/service.js";
 import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
 import { withTake, type Spawn } from "../values/start.js";
 import { serviceOf, type Access } from "./access.js";
@@ -102,7 +102,7 @@ export function declareDefinitions(
 ) {
   const service = serviceOf(access, options);
   // A proxy can hide the cluster version. The worker then tries, because a node refuses what it cannot store.
-  const has: Service["has"] = async (feature) =>
+  const has: StateApi["has"] = async (feature) =>
     (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
   return declareAll({ ...service, has }, definitions, worker);
 }
@@ -113,7 +113,7 @@ export function definitionsOfType(access: Access, type: string) {
 }
 
 /** A new run with what its definition says, as far as this client or the cluster knows that. */
-export async function withDefinition(service: Service, spawn: Spawn): Promise<Spawn> {
+export async function withDefinition(service: StateApi, spawn: Spawn): Promise<Spawn> {
   if (spawn.data.defaults) return predicted(service, spawn);
   return spawn.limits ? withTake(spawn, await service.has("takes")) : spawn;
 }

@@ -79,11 +79,11 @@ export class Liveness {
   /** @throws when the watch ends */
   async #untilSilent(endpoint: string, watch: Watch, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const { answers } = watch;
+      const { answers: responses } = watch;
       const isFit = await this.#isFit(endpoint, signal);
       signal.throwIfAborted();
       if (isFit) await sleep(this.#clock, everyMs, signal);
-      else if (watch.answers === answers) return;
+      else if (watch.answers === responses) return;
     }
   }
 

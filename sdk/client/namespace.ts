@@ -49,9 +49,9 @@ export class Namespace {
   }
 
   /** An answer with the names that the application uses. */
-  local<T>(answer: T): T {
+  local<T>(response: T): T {
     const { length } = this.#prefix;
-    return length === 0 ? answer : (renamed(answer, (name) => (this.has(name) ? name.slice(length) : name)) as T);
+    return length === 0 ? response : (renamed(response, (name) => (this.has(name) ? name.slice(length) : name)) as T);
   }
 
   /** A sentence of the service with the names that the application uses. Each name in it follows a space. */

@@ -3,12 +3,12 @@
  */
 import type { ProblemOut } from "../../protocol/responses.js";
 import { SlctError, hideSecrets } from "../values/errors.js";
-import type { Answer, Head } from "./exchange.js";
+import type { HttpResponse, Head } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
 
-export function refusal(endpoint: string, answer: Answer, namespace: Namespace): SlctError {
-  const { status, headers, text } = answer;
-  const after = retryAfterMsOf(answer);
+export function refusal(endpoint: string, response: HttpResponse, namespace: Namespace): SlctError {
+  const { status, headers, text } = response;
+  const after = retryAfterMsOf(response);
   const retryAfter = after > 0 ? { retryAfterMs: after } : {};
   const problem = isProblem(headers) ? parseProblem(text) : undefined;
   if (problem === undefined) {
@@ -27,7 +27,7 @@ function isProblem(headers: Head["headers"]): boolean {
 }
 
 /** `Retry-After` is a number of seconds or a date. */
-function retryAfterMsOf({ headers }: Answer): number {
+function retryAfterMsOf({ headers }: HttpResponse): number {
   const text = headers.get("retry-after") ?? "";
   if (/^\d+$/.test(text)) return Number(text) * 1000;
   // The clocks of both sides may differ, so the date of the answer counts.

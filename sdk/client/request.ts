@@ -5,7 +5,7 @@ import { firstVersion, has, type Feature } from "../../protocol/frozen/features.
 import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, unambiguous, type Duration } from "../values/duration.js";
 import type { SlctError } from "../values/errors.js";
-import type { Answer } from "./exchange.js";
+import type { HttpResponse } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
 import type { Call, Transport } from "./transport.js";
 import type * as web from "../values/web.js";
@@ -79,7 +79,7 @@ export class Requester {
   }
 
   /** Each change has a `Request-Id`, unless it is idempotent. */
-  send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<Answer> {
+  send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<HttpResponse> {
     const { signal, timeoutMs, retry, onRetry, onUnknown, minIndex, stale, ifVersion, lock, worker } = options;
     const { query, body, waitMs, needsReady } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? this.#newId(options));
@@ -162,8 +162,8 @@ export async function inLegs<T>(
   for (;;) {
     const now = clock.now();
     const left = Math.max(0, end - now);
-    const answer = await ask({ waitMs: Math.min(left, legMs), elapsedMs: now - start });
-    if (answer !== undefined || left <= legMs) return answer;
+    const response = await ask({ waitMs: Math.min(left, legMs), elapsedMs: now - start });
+    if (response !== undefined || left <= legMs) return response;
   }
 }
 
@@ -173,9 +173,9 @@ export async function* pages<Options extends Page, Answer extends { readonly Cur
   options: Options,
 ): AsyncGenerator<Answer> {
   for (let next: Options | undefined = options; next !== undefined;) {
-    const answer: Answer = await ask(next);
-    yield answer;
-    next = answer.Cursor ? { ...options, cursor: answer.Cursor } : undefined;
+    const response: Answer = await ask(next);
+    yield response;
+    next = response.Cursor ? { ...options, cursor: response.Cursor } : undefined;
   }
 }
 

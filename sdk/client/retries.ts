@@ -7,7 +7,7 @@ import { retriedRun } from "../../runs/format/owed.js";
 import { retryOrTryNow } from "../../runs/requests/try-now.js";
 import { checkChange } from "../../runs/requests/states.js";
 import { decode } from "../values/codec.js";
-import { SlctError, unless } from "../values/errors.js";
+import { SlctError, ignoring } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { serviceOf, type Access } from "./access.js";
 import { repairOf } from "./repairs.js";
@@ -51,7 +51,7 @@ export function retryCalls(access: Access) {
       const service = serviceOf(access, options);
       checkChange(service, id, "retry");
       const own = { ...(await repairOf(access, options)), ...how };
-      const done = await retryOrTryNow(service, id, own).catch(unless("not_failed"));
+      const done = await retryOrTryNow(service, id, own).catch(ignoring("not_failed"));
       for (const warning of done?.Warnings ?? []) access.warn(warning);
       return done !== undefined;
     });
@@ -86,7 +86,7 @@ export function retryCalls(access: Access) {
       const data: unknown = await decode(access.codecs, state.Data);
       const run = isDoneData(data) ? retriedRun(data) : undefined;
       if (run === undefined || retried.has(state.ID) || (run.task && !which.prefix && !which.type)) continue;
-      if (await one(state.ID, options).catch(unless("not_found", "bad_request", "busy"))) retried.add(state.ID);
+      if (await one(state.ID, options).catch(ignoring("not_found", "bad_request", "busy"))) retried.add(state.ID);
     }
     return retried.size;
   }

@@ -18,12 +18,12 @@ import { fork, previewFork } from "../../runs/requests/fork.js";
 import { listRuns } from "../../runs/requests/list.js";
 import { isReached, readRun } from "../../runs/requests/read.js";
 import { retryOrTryNow } from "../../runs/requests/try-now.js";
-import type { Service } from "../../runs/requests/service.js";
+import type { StateApi } from "../../runs/requests/service.js";
 import { checkChange } from "../../runs/requests/states.js";
 import { readTimeline } from "../../runs/requests/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { decodeValues } from "../values/encoded-values.js";
-import { unless } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 import { serviceOf, type Access } from "./access.js";
 import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
@@ -141,7 +141,7 @@ function reads(access: Access) {
       const { Codec, Worker, Problem } = found;
       if (codecs.length === 0) return found;
       if (Codec === undefined) return decodeValues(codecs, found);
-      const service: Service = {
+      const service: StateApi = {
         ...serviceOf(access, options),
         streamLength: (id, name, from) => streamLength(streamCalls(access), id, name, { ...options, from }),
       };
@@ -158,7 +158,7 @@ function reads(access: Access) {
       const query = { cursor, limit, order, values, items };
       const asked = requester.call<TimelineOut>("GET", runPath(run as string, "/timeline"), options, { query });
       if (codecs.length === 0) return asked;
-      const shown = await asked.catch(unless("encoded"));
+      const shown = await asked.catch(ignoring("encoded"));
       return decodeValues(codecs, shown ?? (await readTimeline(serviceOf(access, options), run as string, query)));
     },
 
@@ -213,7 +213,7 @@ function changes(access: Access) {
      */
     async terminate(run: RunRef, reason?: string, options: MutationOptions = {}): Promise<boolean> {
       const asked = requester.call("POST", runPath(run as string, "/terminate"), options, { body: { Reason: reason } });
-      return (await asked.catch(unless("ended"))) !== undefined;
+      return (await asked.catch(ignoring("ended"))) !== undefined;
     },
 
     /**
@@ -278,7 +278,7 @@ async function changeAll(
   const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
   const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, dropSignals, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
-  const signal = { inbox, letter: { ...store(value, "a signal"), ...storedHeaders(headers) } };
+  const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
   // A node of 0.4.0 refuses this field, so it is sent only if it is set.
   const DropSignals = dropSignals || undefined;

@@ -3,13 +3,13 @@
  *
  * Bodies and answers are those of the API (docs/api/reference.md). Options have the SDK's durations instead of seconds.
  */
-import { journalPages, type JournalService } from "../../runs/requests/states.js";
+import { journalPages, type JournalApi } from "../../runs/requests/states.js";
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/responses.js";
 import type { CountsOut, Json, StateOut, StatesOut, Status } from "../../protocol/responses.js";
 import { writeServes } from "../../protocol/serves.js";
 import type { Duration } from "../values/duration.js";
-import { unless, SlctError } from "../values/errors.js";
+import { ignoring, SlctError } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
 import { inLegs, legOf, pages, seconds } from "./request.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
@@ -221,7 +221,7 @@ export async function readJournal(
   options: CallOptions,
   onPage?: (entries: readonly Json[]) => Promise<void>,
 ): Promise<readonly Json[] | undefined> {
-  const service: JournalService = {
+  const service: JournalApi = {
     request: ({ method, path, query = {} }) => requester.call(method, path, options, { query }),
     error: (code, message) => new SlctError(code, message),
   };
@@ -232,7 +232,7 @@ export async function readJournal(
       if (onPage) await onPage(page as unknown as readonly Json[]);
     }
   } catch (error) {
-    return unless("version_mismatch")(error);
+    return ignoring("version_mismatch")(error);
   }
   return entries as readonly Json[];
 }
@@ -280,7 +280,7 @@ function stateReads(requester: Requester) {
 
     /** Whether a state exists. */
     async hasState(id: string, options: ReadOptions = {}): Promise<boolean> {
-      return (await requester.send("GET", statePath(id), options).catch(unless("not_found"))) !== undefined;
+      return (await requester.send("GET", statePath(id), options).catch(ignoring("not_found"))) !== undefined;
     },
 
     /** Lists one page of states. Pass its `Cursor` as `cursor` to get the next page. */
@@ -309,8 +309,8 @@ function leases(requester: Requester) {
       const { prefix, max, lease, serves = [] } = options;
       const query = { prefix, max, lease: seconds(lease), serves: writeServes(serves) };
       const states = await inLegs(requester, options.wait ?? 0, async ({ waitMs }) => {
-        const answer = await requester.call<readonly StateOut[]>("GET", "/state/poll", options, { query, waitMs });
-        return answer.length > 0 ? answer : undefined;
+        const response = await requester.call<readonly StateOut[]>("GET", "/state/poll", options, { query, waitMs });
+        return response.length > 0 ? response : undefined;
       });
       return states ?? [];
     },
@@ -362,6 +362,6 @@ function leases(requester: Requester) {
 }
 
 /** Whether the response of `putState` or `patchState` with `wait` has a new lease. It is then the state itself. */
-export function isHandedOut(answer: PutAnswerOut | StateOut): answer is StateOut {
-  return "Results" in answer;
+export function isHandedOut(response: PutAnswerOut | StateOut): response is StateOut {
+  return "Results" in response;
 }

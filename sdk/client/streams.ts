@@ -12,7 +12,7 @@ import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
 import { decodeValues } from "../values/encoded-values.js";
-import { SlctError, unless } from "../values/errors.js";
+import { SlctError, ignoring } from "../values/errors.js";
 import { topicName, type Topic } from "../values/topics.js";
 import type { Access } from "./access.js";
 import type { CallOptions } from "./request.js";
@@ -128,7 +128,8 @@ async function receiveBatch({ calls, codecs }: Access, question: Question): Prom
   const expected = question.run ?? (await runNow(undefined));
   const at = (offset: number) => recv(streamChannel(id, name, offset));
   const cases = { batch: at(from), afterGap: at(offsetAfterGap(from)), ended: recv(resultChannel(id)) };
-  const next = (wait: number) => calls.select(cases, { ...options, choice: "order", wait }).catch(unless("not_ready"));
+  const next = (wait: number) =>
+    calls.select(cases, { ...options, choice: "order", wait }).catch(ignoring("not_ready"));
   let found = await next(waitMs);
   // A close wakes many readers in several steps, so a later one can overtake the batch.
   if (found && found.tag !== "batch") found = await next(0);

@@ -10,7 +10,7 @@ import { caseOps } from "../../runs/format/operation.js";
 import type { BoundBody, CaseBody, LimitBody } from "../../protocol/requests.js";
 import { readSelected, type Cases, type Selected } from "../values/cases.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
-import { SlctError, unless } from "../values/errors.js";
+import { SlctError, ignoring } from "../values/errors.js";
 import { selectOf, type Place } from "../values/take.js";
 import type { Codecs } from "../values/codec.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
@@ -62,7 +62,7 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
     ): Promise<void> {
       const Keys = Object.fromEntries(Object.entries(keys).map(([key, own]) => [key, boundOf(own)]));
       const Limit: LimitBody = { ...boundOf(value), Keys };
-      if (await calls.putState(name, { Limit }, options).catch(unless("lock_error"))) return;
+      if (await calls.putState(name, { Limit }, options).catch(ignoring("lock_error"))) return;
       const state = await calls.getState(name, { ...options, journal: false });
       if (state.Limit === undefined) throw new SlctError("exists", `The state ${name} exists, and is no limit.`);
       await calls.patchState(name, { Force: true, If: { Life: state.Life ?? 0 }, Limit }, options);
@@ -94,7 +94,7 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
      */
     async free(place: Place, options: CallOptions = {}): Promise<void> {
       const id = holderPrefix + selectOf(place, "client.free");
-      await calls.deleteState(id, { ...options, force: true }).catch(unless("not_found"));
+      await calls.deleteState(id, { ...options, force: true }).catch(ignoring("not_found"));
     },
   };
 }

@@ -13,8 +13,8 @@ import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
 import { isUint8Array } from "../values/bytes.js";
 import { isSlctError, SlctError, hideSecrets } from "../values/errors.js";
-import { answerOf, exchangeBy, initOf, isOk } from "./exchange.js";
-import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
+import { responseOf, exchangeBy, initOf, isOk } from "./exchange.js";
+import type { HttpResponse, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { LeaderChoice } from "./leader-choice.js";
 import { Liveness } from "./liveness.js";
@@ -105,7 +105,7 @@ export interface Call {
 }
 
 /** Gives what the caller wants, or the answer that refuses the request. */
-type Ask<T extends Head> = (endpoint: string, path: string, sent: Sent) => Promise<T | Answer>;
+type Ask<T extends Head> = (endpoint: string, path: string, sent: Sent) => Promise<T | HttpResponse>;
 
 interface Attempt {
   readonly call: Call;
@@ -128,7 +128,7 @@ export class Transport {
   readonly namespace: Namespace;
   readonly #endpoints: Endpoints;
   readonly #fetch: Fetch;
-  readonly #exchange: Ask<Answer>;
+  readonly #exchange: Ask<HttpResponse>;
   readonly #addBatcher: (endpoint: string) => void;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: RetryOptions & Record<keyof typeof defaults, number>;
@@ -221,7 +221,7 @@ export class Transport {
   }
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */
-  send(call: Call): Promise<Answer> {
+  send(call: Call): Promise<HttpResponse> {
     if (call.method !== "GET") this.#leaderChoice?.onChange();
     return this.#persist(call, this.#exchange);
   }
@@ -230,7 +230,7 @@ export class Transport {
   open(call: Call): Promise<web.Response> {
     return this.#persist<Response>(call, async (endpoint, path, sent) => {
       const response = await this.#fetch(endpoint + path, initOf(sent));
-      return response.ok ? response : answerOf(response);
+      return response.ok ? response : responseOf(response);
     });
   }
 
@@ -295,21 +295,21 @@ export class Transport {
           await this.#exchange(endpoint, "/healthz", { method: "GET", headers: {}, cutoff }),
         );
       const sent = { method: call.method, headers: this.#withProcessToken(init.headers), body: init.body, cutoff };
-      const answer = await ask(endpoint, call.path + queryText(call.query), sent);
+      const response = await ask(endpoint, call.path + queryText(call.query), sent);
       // The token was that of an earlier process, whose end this client had not yet seen.
-      if (answer.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
-      this.#checkRelease(endpoint, answer);
-      this.#see(answer);
-      if (call.needsReady && answer.headers.get("slct-ready") === "false")
+      if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
+      this.#checkRelease(endpoint, response);
+      this.#see(response);
+      if (call.needsReady && response.headers.get("slct-ready") === "false")
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
-      const isServed = !retried.has(answer.status);
+      const isServed = !retried.has(response.status);
       if (isServed) this.#liveness?.served(endpoint);
-      this.#warn(answer);
+      this.#warn(response);
       if (isServed && isRepeated) this.#endpoints.prefer(endpoint);
-      if (!isOk(answer)) throw refusal(endpoint, answer as Answer, call.namespace ?? this.namespace);
+      if (!isOk(response)) throw refusal(endpoint, response as HttpResponse, call.namespace ?? this.namespace);
       // Only a `Response` has a body that is still to be read.
-      kept = "body" in answer;
-      return answer as T;
+      kept = "body" in response;
+      return response as T;
     } catch (error) {
       if (error instanceof SlctError) {
         if (error.status === undefined || !(retried.has(error.status) || error.code === "unreachable")) throw error;
@@ -318,7 +318,7 @@ export class Transport {
       if (call.signal?.aborted) throw call.signal.reason;
       // The rest of a deadline may be too short for any node.
       if (cut !== "deadline" || !isRepeated) this.#endpoints.leave(endpoint);
-      return new Retryable(noAnswer(endpoint, error, cut), cut);
+      return new Retryable(noResponse(endpoint, error, cut), cut);
     } finally {
       cancel?.();
       this.#underWay.delete(cutoff);
@@ -391,7 +391,7 @@ function notRunning(endpoint: string): Retryable {
   return new Retryable(new SlctError("unreachable", `${endpoint} cannot be reached: the embedded node has stopped`));
 }
 
-function noAnswer(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {
+function noResponse(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {
   if (cut === "timeout" || cut === "deadline") return new SlctError("timeout", `${endpoint} did not answer in time`);
   // `fetch` refuses a URL with a password, and repeats it.
   const text = hideSecrets(String(cause));

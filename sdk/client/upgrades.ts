@@ -5,7 +5,7 @@
 import { connectionPath, connectionProtocol, MessageReader } from "../../protocol/connection.js";
 import type { RequestHead, ResponseHead } from "../../protocol/connection.js";
 import { upgrade, type Socket, type Upgrade } from "./dispatcher.js";
-import type { Answer, Sent } from "./exchange.js";
+import type { HttpResponse, Sent } from "./exchange.js";
 
 /** A client is busy with so many requests in so much time. */
 const busy = { requests: 32, ms: 2000 } as const;
@@ -39,7 +39,7 @@ export class Upgrades {
   }
 
   /** Undefined if the request has to go by HTTP. @param path with its query */
-  send(path: string, sent: Sent): Promise<Answer> | undefined {
+  send(path: string, sent: Sent): Promise<HttpResponse> | undefined {
     const { method, headers, body = "", cutoff } = sent;
     if (typeof body !== "string" || body.length > bodyLengthMax || path.length > pathLengthMax) return undefined;
     const { "request-id": requestId = null, "if-match": tag, "slct-worker": worker = null } = headers;
@@ -90,7 +90,7 @@ export class Upgrades {
 }
 
 interface Asker {
-  readonly resolve: (answer: Answer) => void;
+  readonly resolve: (response: HttpResponse) => void;
   readonly reject: (error: unknown) => void;
   readonly cutoff: Sent["cutoff"];
 }
@@ -124,7 +124,7 @@ class Connection {
   }
 
   /** Rejects if no whole response comes. */
-  send(head: RequestHead, body: string, cutoff: Sent["cutoff"]): Promise<Answer> {
+  send(head: RequestHead, body: string, cutoff: Sent["cutoff"]): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       this.#asker = { resolve, reject, cutoff };
       cutoff.onCut = () => {
@@ -147,8 +147,8 @@ class Connection {
       if (message === undefined) return;
       const [, status, headers] = message.head as ResponseHead;
       const isLast = headers["connection"] === "close";
-      const answer = { status, headers: { get: (name: string) => headers[name] }, text: utf8.decode(message.body) };
-      this.#takeAsker()?.resolve(answer);
+      const response = { status, headers: { get: (name: string) => headers[name] }, text: utf8.decode(message.body) };
+      this.#takeAsker()?.resolve(response);
       if (isLast) return this.close();
       this.#usedMs = Date.now();
       this.#socket.unref();

@@ -10,7 +10,7 @@ import { readMessage, writeSent } from "../values/coding.js";
 import { decodeValues, encodeSent } from "../values/encoded-values.js";
 import { sending } from "../values/size.js";
 import { limitMs, type Duration } from "../values/duration.js";
-import { readError, SlctError, unless } from "../values/errors.js";
+import { readError, SlctError, ignoring } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { explainBriefly } from "../../runs/views/explanation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -21,10 +21,10 @@ import { withDefinition } from "./limits.js";
 import { endedError } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store, toJson } from "../values/json.js";
-import { isDoneData, isProcessData } from "../../runs/format/format.js";
+import { isDoneData, isRunData } from "../../runs/format/format.js";
 import { cancelChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { heartbeatChannel } from "../../protocol/names.js";
-import { processId, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { taskOf, type Completion } from "../../runs/format/run.js";
 import { bugReason } from "../../runs/format/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
@@ -101,9 +101,9 @@ const lookupsMax = 3;
 /** Timeout of each lookup. It is short, because it delays a caller whose wait is over. */
 const lookupMs = 1000;
 
-export type ProcessCalls = ReturnType<typeof processCalls>;
+export type WorkflowCalls = ReturnType<typeof workflowCalls>;
 
-export function processCalls(access: Access) {
+export function workflowCalls(access: Access) {
   const own = { ...starts(access), ...runs(access), ...promises(access) };
   return {
     ...own,
@@ -122,7 +122,7 @@ function starts(access: Access) {
   /** Processes that were started without a request, or ran on older workers, have none. */
   async function checkRequest(id: string, request: string): Promise<void> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
-    if (!isProcessData(data) || data.request === undefined) return;
+    if (!isRunData(data) || data.request === undefined) return;
     if ((await decodeValues(codecs, data.request)) === request) return;
     throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
   }
@@ -133,28 +133,28 @@ function starts(access: Access) {
     input?: Input,
     options: StartOptions = {},
   ): Promise<Started<Output>> {
-    const process = refOf(given);
+    const workflow = refOf(given);
     const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
-    const id = processId(process.name, key, process.to?.prefix);
+    const id = runIdOf(workflow.name, key, workflow.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
     const link = (options as { readonly [historyOption]?: HistoryLink })[historyOption];
-    const first = withRestart(newData(process, newSeed(), copyOfInput(input)), ifEnded);
+    const first = withRestart(newData(workflow, newSeed(), copyOfInput(input)), ifEnded);
     const data = { ...first, ...(link && { input: link }), ...(request !== undefined && { request }) };
     const headers = { ...options.headers };
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
     const limits = signal === undefined ? {} : { signal };
     if (ifEnded === "restart") checkChange(serviceOf(access, limits), id, "restart");
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
-      const spawn = newSpawn(process, id, data, Object.assign({}, options, { headers }));
+      const spawn = newSpawn(workflow, id, data, Object.assign({}, options, { headers }));
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
-      const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: process.to !== undefined };
+      const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: workflow.to !== undefined };
       await checkUpload(access, upload, limits);
       const { created, isCompared } = await sending(`the input of ${id}`, data.input, async () => {
         const coding = codingOf(access, limits);
         const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
         const service = serviceOf(access, limits);
         const body = Object.assign({}, state, { Spawn: others });
-        return createRun({ ref: process, spawn, written: state?.Data, options }, () =>
+        return createRun({ ref: workflow, spawn, written: state?.Data, options }, () =>
           ifEnded === "restart" ? restart(service, id, body, access.warn) : create(service, id, body),
         );
       });
@@ -174,8 +174,8 @@ function runs(access: Access) {
      * @throws Failure if the run has failed; SlctError `not_ready` after `wait`, or if a bug has paused the run;
      *   `not_found` if the run does not exist or was deleted
      */
-    async result<Output = Json>(process: string | Started<Output>, options: ResultOptions = {}): Promise<Output> {
-      const id = typeof process === "string" ? process : process.id;
+    async result<Output = Json>(workflow: string | Started<Output>, options: ResultOptions = {}): Promise<Output> {
+      const id = typeof workflow === "string" ? workflow : workflow.id;
       const state = await ended(calls, clock, id, options);
       const data: unknown = await decode(codecs, state.Data);
       if (!isDoneData(data)) {
@@ -200,12 +200,12 @@ function runs(access: Access) {
         const done = ahead
           ? undefined
           : await cancel(serviceOf(access, others), id, { reason: sent }).catch(
-              unless("not_found", "ended", "forbidden"),
+              ignoring("not_found", "ended", "forbidden"),
             );
         if (done !== undefined) return done;
         // A state that is no run may wait there too, and a token may be for the channel alone.
-        if (!ahead && !(await calls.getChannel(chan, others).catch(unless("not_found")))?.Receivers) return false;
-        return (await calls.closeChannel(chan, reason, others).catch(unless("closed"))) !== undefined;
+        if (!ahead && !(await calls.getChannel(chan, others).catch(ignoring("not_found")))?.Receivers) return false;
+        return (await calls.closeChannel(chan, reason, others).catch(ignoring("closed"))) !== undefined;
       });
     },
 
@@ -260,7 +260,7 @@ function promises(access: Access) {
       } = {},
     ): Promise<boolean> {
       const sent = channels.send(heartbeatChannel(token), details, { wait: heartbeatWait, ...options });
-      return (await sent.then(() => true, unless("not_ready"))) ?? false;
+      return (await sent.then(() => true, ignoring("not_ready"))) ?? false;
     },
 
     /**

@@ -10,7 +10,7 @@
  */
 import type { Duration } from "../values/duration.js";
 import { Failure } from "../values/errors.js";
-import { checkProcessName, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
 import { storedLimits, type Activity } from "../library/activity.js";
 import type { RetryPolicy } from "../workflow/context.js";
 import type { StepInput } from "./message.js";
@@ -56,7 +56,7 @@ export function targetOf(uri: string): Target {
   const parts = scheme === undefined ? /^(.+)\.([^.]+)$/.exec(uri) : /^([^/]+)\/(.+)$/.exec(rest);
   const [, owner = "", name = ""] = parts ?? [];
   try {
-    checkProcessName(owner);
+    checkWorkflowName(owner);
   } catch (cause) {
     throw bad(uri, cause);
   }

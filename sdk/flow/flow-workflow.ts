@@ -13,15 +13,15 @@ import type { Json } from "../../protocol/responses.js";
 import type { Cases, Received } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { processId, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type ProcessRef } from "../values/reference.js";
 import type { LoopContext, Settled } from "../workflow/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { applyCommand, type Command } from "./commands.js";
 import { levelsOf } from "./graph.js";
-import type { Answer, MessageData } from "./message.js";
-import { beginSteps, beginUndo, checkOutput, endRun, endStep, endUndo } from "./run.js";
+import type { FlowReply, MessageData } from "./message.js";
+import { beginSteps, beginCompensation, checkOutput, endRun, endStep, endCompensation } from "./run.js";
 import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.js";
 import { readAnswers, stepRef } from "./step-workflow.js";
 import { readSteps, type FlowStep } from "./step.js";
@@ -61,15 +61,15 @@ const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
       steps: steps.map((step): StepRun => ({ step, status: "pending", begun: 0 })),
       ...(timeoutMs !== undefined && { endAt: p.now() + timeoutMs }),
     };
-    const output = await p.loop<FlowRun, { readonly [step: string]: Answer }>(first, async (run, inner) => {
+    const output = await p.loop<FlowRun, { readonly [step: string]: FlowReply }>(first, async (run, inner) => {
       checkOutput(run);
       for (const one of beginSteps(run)) begin(inner, run, one);
-      const undo = beginUndo(run);
-      if (undo) begin(inner, run, undo, true);
+      const compensation = beginCompensation(run);
+      if (compensation) begin(inner, run, compensation, true);
       const outcome = outcomeOf(run);
       showVars(inner, run);
-      for (const { undo } of outcome instanceof Failure ? run.steps : [])
-        if (typeof undo === "object") (p as OwnContext).instance.owe(undo);
+      for (const { undo: compensation } of outcome instanceof Failure ? run.steps : [])
+        if (typeof compensation === "object") (p as OwnContext).instance.owe(compensation);
       if (outcome instanceof Failure) throw outcome;
       if (outcome !== undefined) return inner.done(outcome);
       const wasEnding = run.ending !== undefined;
@@ -82,7 +82,7 @@ const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
   },
 );
 
-export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = { ...flowCode, hasNoSteps: true };
+export const flowWorkflow: ProcessDefinition<FlowInput, FlowOutput> = { ...flowCode, hasNoSteps: true };
 
 interface CommandInput {
   /** ID of the execution. */
@@ -93,7 +93,7 @@ interface CommandInput {
 export const commandRef: ProcessRef<CommandInput, null> = { name: "flow.command", version: "1" };
 
 /** Changes a running flow: it sends a command to the flow and waits for the answer. */
-export const commandProcess: ProcessDefinition<CommandInput, null> = process(
+export const commandWorkflow: ProcessDefinition<CommandInput, null> = process(
   commandRef.name,
   { version: commandRef.version },
   async (p, { flow, command }) => {
@@ -122,19 +122,19 @@ function migrate({ carry }: MigrationValues<Json>): { readonly carry?: Json } {
 }
 
 /** The key of the process that runs a step. Repetitions and compensations of a step have their own. */
-function keyOf(key: string, { step, begun, undone }: StepRun, undo = false): string {
-  const which = undo ? ["undo", undone] : [begun > 1 && begun];
+function keyOf(key: string, { step, begun, undone: compensated }: StepRun, compensation = false): string {
+  const which = compensation ? ["undo", compensated] : [begun > 1 && begun];
   return [key, step.id, ...which].filter(Boolean).join("/");
 }
 
 /** Starts the process that does a step, or undoes it. */
-function begin(p: LoopContext, run: FlowRun, one: StepRun, undo = false): void {
+function begin(p: LoopContext, run: FlowRun, one: StepRun, compensation = false): void {
   const { step, response, keys } = one;
-  const endpoint = (undo ? step.compensate : undefined) ?? step.endpoint;
-  const input = { ...inputOf(run, one, p.info.id), ...(undo && response && { response }) };
-  const again = !undo && keys !== undefined && { keys };
-  const begun = p.spawn(stepRef, { endpoint, input }, { id: keyOf(p.info.key, one, undo), ...again });
-  if (!undo) Object.assign(one, { process: begun.id, keys: begun.keys });
+  const endpoint = (compensation ? step.compensate : undefined) ?? step.endpoint;
+  const input = { ...inputOf(run, one, p.info.id), ...(compensation && response && { response }) };
+  const again = !compensation && keys !== undefined && { keys };
+  const begun = p.spawn(stepRef, { endpoint, input }, { id: keyOf(p.info.key, one, compensation), ...again });
+  if (!compensation) Object.assign(one, { process: begun.id, keys: begun.keys });
 }
 
 /** Waits for the next event: the end of a step or its undo, a command, the timeout, or a cancellation. */
@@ -145,7 +145,8 @@ async function handleEvent(p: LoopContext, run: FlowRun): Promise<void> {
     late: limitOf(p, run),
   };
   for (const one of run.steps) {
-    const result = (undo: boolean) => p.result<MessageData>(processId(stepRef.name, keyOf(key, one, undo)));
+    const result = (compensation: boolean) =>
+      p.result<MessageData>(runIdOf(stepRef.name, keyOf(key, one, compensation)));
     if (one.status === "running") cases[`ended ${one.step.id}`] = result(false);
     if (one.undo === "running") cases[`undone ${one.step.id}`] = result(true);
   }
@@ -155,7 +156,7 @@ async function handleEvent(p: LoopContext, run: FlowRun): Promise<void> {
     if (fired.tag === "late") return handleTimeout(run);
     const [is, step = ""] = fired.tag.split(" ");
     const settled = fired as unknown as Settled<MessageData>;
-    (is === "ended" ? endStep : endUndo)(run, step, settled.ok ? settled.value : settled.error);
+    (is === "ended" ? endStep : endCompensation)(run, step, settled.ok ? settled.value : settled.error);
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== "cancelled") throw error;
     const { message, details = null } = error;
@@ -195,7 +196,7 @@ function handleCommand(p: LoopContext, run: FlowRun, received: Received<SentComm
 
 function stopSteps(p: LoopContext, { steps }: FlowRun): void {
   for (const one of steps.filter(({ status }) => status === "running")) {
-    const id = processId(stepRef.name, keyOf(p.info.key, one));
+    const id = runIdOf(stepRef.name, keyOf(p.info.key, one));
     unlessClosed(() => p.cancel(id, "the flow comes to its end"));
   }
 }

@@ -4,19 +4,26 @@
 import type { Json, StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { durationMs, type Duration } from "../values/duration.js";
-import { Failure, SlctError, unless } from "../values/errors.js";
+import { Failure, SlctError, ignoring } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
-import { processId } from "../values/reference.js";
+import { runIdOf } from "../values/reference.js";
 import { startSelect } from "../../runs/format/run.js";
 import type { ResultOptions } from "../client/workflows.js";
 import { object } from "../library/object.js";
 import type { AnyProcess } from "../workflow/definition.js";
-import { commandProcess, commandRef, flowProcess, flowRef, type FlowInput, type FlowOutput } from "./flow-workflow.js";
+import {
+  commandWorkflow,
+  commandRef,
+  flowWorkflow,
+  flowRef,
+  type FlowInput,
+  type FlowOutput,
+} from "./flow-workflow.js";
 import { beginningWith, checkGraph, noStep } from "./graph.js";
 import { messageData, readMessage, type Header, type Message } from "./message.js";
 import type { Command } from "./commands.js";
 import type { FlowStatus } from "./status.js";
-import { stepProcess, type CallOptions } from "./step-workflow.js";
+import { stepWorkflow, type CallOptions } from "./step-workflow.js";
 import { checkId, checkSteps, readSaved, readStep, type Flow, type FlowStep } from "./step.js";
 
 /** Options of one execution of a flow. */
@@ -56,7 +63,7 @@ export interface FlowView {
 
 /** The workflows that execute flows, for a worker: `worker({ workflows: flowWorkflows({ fetch }), endpoints })`. */
 export function flowProcesses(options: CallOptions = {}): readonly AnyProcess[] {
-  const own = [flowProcess, stepProcess(options), commandProcess] as readonly unknown[] as readonly AnyProcess[];
+  const own = [flowWorkflow, stepWorkflow(options), commandWorkflow] as readonly unknown[] as readonly AnyProcess[];
   return [...own, ...savedFlows.processes, ...registeredSteps.processes] as readonly AnyProcess[];
 }
 
@@ -205,8 +212,8 @@ const registeredSteps = object(
 );
 
 function library(client: Client) {
-  const read = async (id: string) => (await client.vars(id).catch(unless("not_found"))) ?? {};
-  const savedId = (id: string) => processId(savedFlows.name, id);
+  const read = async (id: string) => (await client.vars(id).catch(ignoring("not_found"))) ?? {};
+  const savedId = (id: string) => runIdOf(savedFlows.name, id);
 
   async function load(id: string): Promise<Flow> {
     const { steps } = await read(savedId(id));
@@ -218,7 +225,7 @@ function library(client: Client) {
     return Promise.all(
       steps.map(async (one) => {
         if (typeof one !== "string") return one;
-        const { step } = await read(processId(registeredSteps.name, one));
+        const { step } = await read(runIdOf(registeredSteps.name, one));
         if (step === undefined) throw noStep(one, " that is registered");
         return readStep(step);
       }),

@@ -63,13 +63,13 @@ export interface Message {
 export type MessageData = { readonly header: Header; readonly body: string };
 
 /** An answer that is too large to be stored with the flow again and again. */
-interface KeptAnswer {
+interface KeptReply {
   /** ID of the process that has it as its result. */
   readonly from: string;
   readonly bytes: number;
 }
 
-export type Answer = MessageData | KeptAnswer;
+export type FlowReply = MessageData | KeptReply;
 
 /** A message whose body is decoded. */
 export interface Decoded<Body = Json> {
@@ -99,7 +99,7 @@ export interface StepInputData<Response = MessageData> extends Omit<StepInput, "
   readonly response?: Response;
 }
 
-export type StoredInput = StepInputData<Answer>;
+export type StoredInput = StepInputData<FlowReply>;
 
 /** The input as JSON. Bodies keep their text. */
 export function inputText({ request, responses, response, ...rest }: StepInputData): string {

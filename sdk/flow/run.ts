@@ -7,7 +7,7 @@ import { Failure, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { traceIn, withoutTrace } from "../../runs/format/trace.js";
 import { noStep } from "./graph.js";
-import { bytesOf, type Answer, type MessageData, type StoredInput } from "./message.js";
+import { bytesOf, type FlowReply, type MessageData, type StoredInput } from "./message.js";
 import type { FlowStatus } from "./status.js";
 import type { FlowStep } from "./step.js";
 
@@ -25,7 +25,7 @@ export interface StepRun {
   process?: string;
   /** Source of its idempotency keys, which are the same when it is started again. */
   keys?: string;
-  response?: Answer;
+  response?: FlowReply;
   error?: WrittenError;
   /** For a fallback: ID of the failed step that it replaces. */
   standsFor?: string;
@@ -122,18 +122,19 @@ export function endRun(run: FlowRun, status: "failure" | "aborted", error: Failu
  * Takes the next step to undo, the last finished one first. When the flow ends, these are all that may have had an
  * effect; before, those whose fallback takes over. Undefined while another compensation runs.
  */
-export function beginUndo(run: FlowRun): StepRun | undefined {
-  if (run.status === "suspend" || run.steps.some(({ undo }) => undo === "running")) return undefined;
+export function beginCompensation(run: FlowRun): StepRun | undefined {
+  if (run.status === "suspend" || run.steps.some(({ undo: compensation }) => compensation === "running"))
+    return undefined;
   const isOver = run.ending !== undefined && !isRunning(run);
   const [last] = run.steps
-    .filter(({ step, undo }) => step.compensate !== undefined && undo === undefined)
+    .filter(({ step, undo: compensation }) => step.compensate !== undefined && compensation === undefined)
     .filter((one) => (one.maybeDone && isReplaced(one)) || (isOver && (one.maybeDone || one.status === "success")))
     .sort((a, b) => (b.ended ?? 0) - (a.ended ?? 0));
   if (last) last.undo = "running";
   return last;
 }
 
-export function endUndo(run: FlowRun, id: string, outcome: MessageData | Failure): void {
+export function endCompensation(run: FlowRun, id: string, outcome: MessageData | Failure): void {
   const one = find(run, id);
   one.undo = outcome instanceof Failure ? withoutTrace(writeError(outcome)) : "done";
   if (one.undo === "done" && one.status === "success") one.status = "aborted";
@@ -145,20 +146,24 @@ export function isRunning(run: FlowRun): boolean {
 }
 
 /** Why a step has failed, and why it could not be undone. */
-export function errorOf({ error, undo }: StepRun): string | undefined {
-  const texts = [error?.message, typeof undo === "object" && `undoing it: ${undo.message}`];
+export function errorOf({ error, undo: compensation }: StepRun): string | undefined {
+  const texts = [error?.message, typeof compensation === "object" && `undoing it: ${compensation.message}`];
   return texts.filter(Boolean).join("; ") || undefined;
 }
 
 /** The effect of a step that has begun. Undefined if it certainly had none. */
-export function effectOf({ status, maybeDone, undo }: StepRun): "done" | "undone" | "unknown" | undefined {
-  if (undo === "done") return "undone";
+export function effectOf({
+  status,
+  maybeDone,
+  undo: compensation,
+}: StepRun): "done" | "undone" | "unknown" | undefined {
+  if (compensation === "done") return "undone";
   return status === "success" ? "done" : maybeDone && "unknown";
 }
 
 /** The result or the error of the flow, if it has ended. The flow gets its last status then. */
-export function outcomeOf(run: FlowRun): { readonly [step: string]: Answer } | Failure | undefined {
-  const isBusy = isRunning(run) || run.steps.some(({ undo }) => undo === "running");
+export function outcomeOf(run: FlowRun): { readonly [step: string]: FlowReply } | Failure | undefined {
+  const isBusy = isRunning(run) || run.steps.some(({ undo: compensation }) => compensation === "running");
   if (isBusy || run.status === "suspend") return undefined;
   const outcome = run.ending ? failureOf(run, run.ending.error) : outputOf(run);
   if (outcome !== undefined) run.status = run.ending?.status ?? "success";
@@ -176,14 +181,14 @@ export function checkOutput(run: FlowRun): void {
 }
 
 /** The answers of the steps that no other step requires, if all steps have ended. */
-function outputOf(run: FlowRun): { readonly [step: string]: Answer } | undefined {
+function outputOf(run: FlowRun): { readonly [step: string]: FlowReply } | undefined {
   const isOver = run.steps.every((one) => answerOf(run, one.step.id) !== undefined || isUnneeded(run, one));
   if (!isOver) return undefined;
   const required = run.steps.flatMap(({ step }) => step.requires);
   const last = run.steps
     .filter((one) => !isUnneeded(run, one) && one.standsFor === undefined)
     .filter(({ step }) => !required.includes(step.id));
-  return Object.fromEntries(last.map(({ step }) => [step.id, answerOf(run, step.id) as Answer]));
+  return Object.fromEntries(last.map(({ step }) => [step.id, answerOf(run, step.id) as FlowReply]));
 }
 
 /** Its fallback has taken over. */
@@ -192,14 +197,14 @@ export function isReplaced({ step, status }: StepRun): boolean {
 }
 
 /** @param response its answer, or where that is */
-export function succeed(run: FlowRun, one: StepRun, response: Answer): void {
+export function succeed(run: FlowRun, one: StepRun, response: FlowReply): void {
   delete one.maybeDone;
   run.ends += 1;
   Object.assign(one, { status: "success", response, ended: run.ends });
 }
 
 /** The answer of a step, or of its fallback. A step that was undone still has it. */
-function answerOf(run: FlowRun, id: string): Answer | undefined {
+function answerOf(run: FlowRun, id: string): FlowReply | undefined {
   const { step, status, response } = find(run, id);
   return status === "failure" && step.fallback !== undefined ? answerOf(run, step.fallback) : response;
 }
@@ -216,8 +221,8 @@ function originOf(run: FlowRun, id: string): StepRun {
 }
 
 function failureOf(run: FlowRun, error: WrittenError): Failure {
-  const broken = run.steps.flatMap(({ step, undo }) =>
-    typeof undo === "object" ? [`; undoing ${step.id}: ${undo.message}`] : [],
+  const broken = run.steps.flatMap(({ step, undo: compensation }) =>
+    typeof compensation === "object" ? [`; undoing ${step.id}: ${compensation.message}`] : [],
   );
   const { message, code, details } = error;
   return readError({ message: message + broken.join(""), code, details, ...traceIn(error) });

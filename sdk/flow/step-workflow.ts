@@ -13,7 +13,7 @@ import { process, type ProcessDefinition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
 import { inputText, responseOf } from "./message.js";
-import type { Answer, MessageData, StepInput, StepInputData, StoredInput } from "./message.js";
+import type { FlowReply, MessageData, StepInput, StepInputData, StoredInput } from "./message.js";
 import { post, type HttpClient } from "./http.js";
 
 export interface StepCall {
@@ -41,7 +41,7 @@ export interface CallOptions {
 /** The name by which flows start it. */
 export const stepRef: ProcessRef<StepCall, MessageData> = { name: "flow.step", version: "2" };
 
-export function stepProcess(options: CallOptions): ProcessDefinition<StepCall, MessageData> {
+export function stepWorkflow(options: CallOptions): ProcessDefinition<StepCall, MessageData> {
   const { name, version } = stepRef;
   const run = (p: ProcessContext, call: StepCall) => perform(p, call, options);
   return { ...process(name, { version, migrate: () => ({}) }, run), mustEnd: true };
@@ -50,7 +50,7 @@ export function stepProcess(options: CallOptions): ProcessDefinition<StepCall, M
 /** Reads large answers from the processes that have given them. */
 export async function readAnswers(
   p: ProcessContext,
-  answers: { readonly [step: string]: Answer },
+  answers: { readonly [step: string]: FlowReply },
 ): Promise<{ readonly [step: string]: MessageData }> {
   const read = Object.entries(answers).map(async ([step, one]) => {
     return [step, "from" in one ? await p.result<MessageData>(one.from) : one] as const;
@@ -60,8 +60,8 @@ export async function readAnswers(
 
 async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall, options: CallOptions) {
   const { responses, response, ...rest } = stored;
-  const undone = response && (await readAnswers(p, { response }));
-  const input: StepInputData = { ...rest, responses: await readAnswers(p, responses), ...undone };
+  const compensated = response && (await readAnswers(p, { response }));
+  const input: StepInputData = { ...rest, responses: await readAnswers(p, responses), ...compensated };
   const target = targetOf(endpoint.uri);
   if (target.kind === "http") {
     const { timeout, retry = {} } = endpoint;

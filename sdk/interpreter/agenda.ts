@@ -11,7 +11,7 @@ import { isOwedMark } from "../../runs/format/owed.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import {
-  letterOf,
+  storedSignalOf,
   marks,
   prioritySelect,
   readPlaceName,
@@ -39,11 +39,20 @@ import {
   releaseUnblocked,
   takeAnswered,
   withdraw,
-  type Answer,
+  type OperationAnswer,
   type Did,
   type Mismatch,
 } from "./operations.js";
-import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
+import {
+  brokenBy,
+  interruptionOf,
+  isCancelled,
+  isOver,
+  isRecorded,
+  thrownBy,
+  type Run,
+  type AgendaItem,
+} from "./run.js";
 import { explainLosses, isUnfinished, loseAttempt, startableSteps, takeSucceeded, wakeStep } from "./steps.js";
 import { settleHeldValues, watchVars } from "./unused.js";
 import { nowNotes, waitNotes } from "./notes.js";
@@ -51,7 +60,7 @@ import { nowNotes, waitNotes } from "./notes.js";
 export type Turn =
   /** Call the function of the process. */
   | { readonly kind: "start" }
-  | { readonly kind: "answer"; readonly answer: Answer }
+  | { readonly kind: "answer"; readonly answer: OperationAnswer }
   /** Abort these signals. Their listeners are code of the run, so only then `interrupt` its waits. */
   | { readonly kind: "cancel"; readonly error: Error; readonly aborted: readonly Cancellation[] }
   /** Call the functions of `p.defer`. */
@@ -62,7 +71,7 @@ export type Turn =
 /** The next turn. To be called when the last one is over; undefined if the code has got all that there is. */
 export function takeTurn(run: Run): Turn | undefined {
   for (;;) {
-    if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginUndo(run);
+    if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginCompensation(run);
     const next = run.agenda[0]?.kind;
     if (!isOver(run) && (next === "result" || next === "stepEnded" || next === "lose")) makeRoom(run);
     const task = run.agenda.shift();
@@ -75,14 +84,14 @@ export function takeTurn(run: Run): Turn | undefined {
 export interface Delivery {
   readonly results: readonly ResultOut[];
   /** They came with the state, and not while this worker held it. */
-  readonly isHandedOut?: boolean;
+  readonly isDelivered?: boolean;
   /** A worker had them before, and has left without a record. Each step that it could begin has lost an attempt. */
   readonly isRepeated?: boolean;
   /** Why it has left, if it has not died. */
   readonly why?: string | undefined;
 }
 
-export function addResults(run: Run, { results, isHandedOut = false, isRepeated, why }: Delivery): void {
+export function addResults(run: Run, { results, isDelivered = false, isRepeated, why }: Delivery): void {
   const steps = new Set<OpenStep>();
   const suspect = isRepeated ? [{ kind: "suspect", steps } as const] : [];
   if (why !== undefined) explainLosses(run, why);
@@ -92,12 +101,12 @@ export function addResults(run: Run, { results, isHandedOut = false, isRepeated,
   // A cancellation comes last, so that the code still gets what was received before it.
   const isLast = ({ Select }: ResultOut) => Number(Select === cancelSelect);
   for (const result of inEventOrder(run, results).toSorted((one, other) => isLast(one) - isLast(other)))
-    run.agenda.push({ kind: "result", result, isHandedOut }, { kind: "takeover" }, ...suspect);
+    run.agenda.push({ kind: "result", result, isDelivered }, { kind: "takeover" }, ...suspect);
   if (isRepeated) run.agenda.push({ kind: "lose", steps, why });
   if (run.mayHaveBegun.steps.size > 0) run.agenda.push({ kind: "delivered" });
 }
 
-function perform(run: Run, task: Task): Turn | undefined {
+function perform(run: Run, task: AgendaItem): Turn | undefined {
   switch (task.kind) {
     case "replay":
       return replayEntry(run, task.at);
@@ -111,9 +120,9 @@ function perform(run: Run, task: Task): Turn | undefined {
       return mismatch && { kind: "mismatch", mismatch };
     }
     case "result": {
-      if (task.isHandedOut && !isOver(run) && postponesTimer(run, task.result)) return undefined;
+      if (task.isDelivered && !isOver(run) && postponesTimer(run, task.result)) return undefined;
       // In Python a cancellation hides the result of an open step, so the code would not register its compensation.
-      const mayHideResult = task.result.Select === cancelSelect && run.origin.process.isHosted && !isOver(run);
+      const mayHideResult = task.result.Select === cancelSelect && run.origin.workflow.isHosted && !isOver(run);
       const succeeded = mayHideResult ? takeSucceeded(run) : undefined;
       if (succeeded === undefined) return takeResult(run, task.result);
       run.agenda.unshift(task);
@@ -158,7 +167,7 @@ function receivers(run: Run): SelectBody[] {
 
 function replayEntry(run: Run, at: number): Turn | undefined {
   const entry = run.origin.data.journal[at];
-  const mismatch = entry && skippedUndo(run, at);
+  const mismatch = entry && skippedCompensation(run, at);
   if (mismatch) return { kind: "mismatch", mismatch };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
@@ -167,7 +176,7 @@ function replayEntry(run: Run, at: number): Turn | undefined {
     return undefined;
   }
   run.agenda.unshift({ kind: "replay", at: at + 1 });
-  if (entry.op === marks.undo) return beginUndo(run);
+  if (entry.op === marks.undo) return beginCompensation(run);
   return isAnswer(run, entry) ? give(run, entry) : undefined;
 }
 
@@ -201,7 +210,7 @@ function isAnswer(run: Run, entry: JournalEntry): boolean {
 }
 
 /** New code must not go on where the run has begun to undo its work, and must not end without a compensation that it owes. */
-function skippedUndo(run: Run, at: number): Mismatch | undefined {
+function skippedCompensation(run: Run, at: number): Mismatch | undefined {
   if (brokenBy(run)) return undefined;
   const { journal } = run.origin.data;
   for (const entry of journal.slice(at, isOver(run) ? undefined : at + 1)) {
@@ -262,8 +271,8 @@ function record(run: Run, result: ResultOut): Turn | undefined {
     const isKnown = journal.isPast(op, loops) || isWaiting(run, op) || run.unstored.handled.has(op);
     return isKnown ? undefined : { kind: "mismatch", mismatch: { op, recorded: "a result" } };
   }
-  const isLetter = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
-  const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
+  const isStoredSignal = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
+  const given = isStoredSignal ? { ...result, Data: storedSignalOf(result.Data) as unknown as Json } : result;
   const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);
   Object.assign(entry, newMoment(run, entry));
@@ -297,8 +306,8 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
     run.phase = { is: "running" };
     return { kind: "start" };
   }
-  const isProtected = run.open.get(op)?.thread.cancellation.isProtected;
-  if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.wentOn.push(op);
+  const isProtected = run.open.get(op)?.branch.cancellation.isProtected;
+  if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.endedAfterFailure.push(op);
   const forCode = run.addsCases ? entryForCode(run, entry) : entry;
   const open = takeAnswered(run, forCode);
   if (open) return { kind: "answer", answer: { open, entry: forCode } };
@@ -308,16 +317,16 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
 function cancel(run: Run, wait: WaitEntry): Turn | undefined {
   if (wait.isToldLater && thrownBy(run)) return undefined;
   const error = readError(interruptionError(run.data, wait.case, wait.data));
-  const aborted = run.main.thread.cancellation.begin(error, wait.isToldLater);
+  const aborted = run.main.branch.cancellation.begin(error, wait.isToldLater);
   if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
   return { kind: "cancel", error, aborted };
 }
 
 /** Nothing else runs any more. */
-function beginUndo(run: Run): Turn {
-  const wentOn = run.wentOn.length > 0 && { wentOn: [...run.wentOn] };
-  const undoes = run.undoes.size > 0 && { undoes: [...run.undoes] };
-  mark(run, marks.undo, { ...wentOn, ...undoes, ...(isCancelled(run) && { cleanedUp: run.hasCleanedUp }) });
+function beginCompensation(run: Run): Turn {
+  const wentOn = run.endedAfterFailure.length > 0 && { wentOn: [...run.endedAfterFailure] };
+  const compensates = run.undoes.size > 0 && { undoes: [...run.undoes] };
+  mark(run, marks.undo, { ...wentOn, ...compensates, ...(isCancelled(run) && { cleanedUp: run.hasCleanedUp }) });
   endOperation(run, "");
   run.phase = { is: "undoing", causes: thrownBy(run) ?? [] };
   return { kind: "undo" };

@@ -33,7 +33,7 @@ export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {
 export function needsRecord({ stored: { data }, retries, origin }: Run, step: OpenStep): boolean {
   const { begun = [], next = [], journal } = data;
   // The code of a task is its one step.
-  if (origin.process.task || (journal.length === 0 && !origin.process.eager)) return false;
+  if (origin.workflow.task || (journal.length === 0 && !origin.workflow.eager)) return false;
   if (retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op)) return false;
   return !next.includes(firstStepOf(step));
 }
@@ -71,7 +71,7 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   // Only what follows from the results that the dead worker had.
   const isOpenQuestion = next.length > 0 && !run.isReplay && run.turns === run.origin.data.turn;
   // Branches share their places, as the handlers of an object do. Such code is only kept from giving the key to another step.
-  const { eager, keepsOlderWays } = run.origin.process;
+  const { eager, keepsOlderWays } = run.origin.workflow;
   if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
   const prefix = `${placeOf(op)} `;
   const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));

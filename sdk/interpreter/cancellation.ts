@@ -5,7 +5,7 @@
  */
 
 /** The main function of a process, or what `p.go` or `p.scope` has started. */
-export interface Thread {
+export interface Branch {
   readonly cancellation: Cancellation;
   /** It knows of the cancellation, or began after it. */
   knowsOfEnd: boolean;
@@ -45,16 +45,16 @@ export class Cancellation {
     return [this, ...[...this.#parts].flatMap((part) => part.begin(reason, tellsLater))];
   }
 
-  newThread(): Thread {
+  newBranch(): Branch {
     return { cancellation: this, knowsOfEnd: this.tellsLater };
   }
 
-  isUntold({ knowsOfEnd }: Thread): boolean {
+  isUntold({ knowsOfEnd }: Branch): boolean {
     return this.tellsLater && !knowsOfEnd;
   }
 }
 
 /** The code of a thread has seen that its signal is aborted, or has got an error that says so. */
-export function notice(thread: Thread, { reason }: Cancellation): void {
-  if (reason !== undefined && reason === thread.cancellation.reason) thread.knowsOfEnd = true;
+export function notice(branch: Branch, { reason }: Cancellation): void {
+  if (reason !== undefined && reason === branch.cancellation.reason) branch.knowsOfEnd = true;
 }

@@ -19,18 +19,18 @@ import { begunNow, type Scope, type TurnTime } from "./scope.js";
 /** A worker that gets a result within this time does not note when it has got it. */
 const promptMsMax = 1000;
 /** A hand-out can be so old when its worker reads it. A larger difference means that the clock of the worker is ahead. */
-const handOutAgeMsMax = 5000;
+const deliveryAgeMsMax = 5000;
 
 /** What a worker must add to its own clock to get the time of the log. */
-export function skewOf({ handedOutMs, ownMs }: { readonly handedOutMs: number; readonly ownMs: number }): number {
-  const ageMs = ownMs - handedOutMs;
-  return ageMs >= 0 && ageMs <= handOutAgeMsMax ? 0 : Math.round(-ageMs);
+export function skewOf({ deliveredMs, ownMs }: { readonly deliveredMs: number; readonly ownMs: number }): number {
+  const ageMs = ownMs - deliveredMs;
+  return ageMs >= 0 && ageMs <= deliveryAgeMsMax ? 0 : Math.round(-ageMs);
 }
 
 /** The note for an entry that the code gets for the first time. A task has no code that could read the clock. */
 export function newMoment({ clock, clockMs, skewMs, origin }: Run, entry: JournalEntry): Moment {
-  if (origin.process.task) return {};
-  const logMs = origin.process.ignoresEpochs ? 0 : clockMs + skewMs;
+  if (origin.workflow.task) return {};
+  const logMs = origin.workflow.ignoresEpochs ? 0 : clockMs + skewMs;
   const firedAt = readAs(entry, "wait")?.firedAt;
   const now = Math.max(clock.latestMs, firedAt ?? logMs);
   return { ...(now !== firedAt && { now }), ...(logMs > now + promptMsMax && { seen: logMs }) };
@@ -69,7 +69,7 @@ export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
 /** `p.now()`. If a worker of 0.4 would give the code another time, it must not get the run. */
 export function readClock(run: Run, scope: Scope): number {
   const { now } = timeOf(run, scope);
-  if (now !== run.clock.waitedMs && !run.origin.process.ignoresEpochs) excludeOlderWorkers(run);
+  if (now !== run.clock.waitedMs && !run.origin.workflow.ignoresEpochs) excludeOlderWorkers(run);
   return now;
 }
 

@@ -6,11 +6,11 @@ import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../runs/form
 import { marks, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { runOf } from "../../runs/format/run.js";
-import { undoingText } from "../../runs/format/owed.js";
+import { compensatingText } from "../../runs/format/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
 import { signalsIn } from "../../runs/views/unread.js";
 import { firstStepOf } from "./begun.js";
-import { checkCalls, type Circle } from "./deadlocks.js";
+import { checkCalls, type Deadlock } from "./deadlocks.js";
 import { dataOf, headOf } from "./data.js";
 import { expectedSteps } from "./forecast.js";
 import { relabel, type Relabelled } from "./labels.js";
@@ -24,7 +24,7 @@ import {
   isDroppedByFailure,
   outcomeOf,
   type Effect,
-  type Portion,
+  type PartialCommit,
   type Run,
   type Vars,
   isCancelled,
@@ -51,16 +51,18 @@ export interface Commit extends Draft {
 
 interface Draft extends Content, Partial<Relabelled> {
   /** A call that would wait for ever. The code must run again, with its refusal. */
-  readonly circle?: Circle;
+  readonly deadlock?: Deadlock;
   /** If the service refuses it for good, the run fails. Other runs are paused until an operator resumes them. */
   readonly mustEnd: boolean;
 }
 
 /** Whether something has happened that a step must not run ahead of. A result alone is not: the state still has it. */
 export function hasChanges(run: Run): boolean {
-  const { hasOther, ended, effects, cancels, bound } = run.unstored;
+  const { mustCommit: hasOther, ended, effects, cancels, bound } = run.unstored;
   return (
-    hasOther || ended.size + effects.size + cancels.size + bound.size + run.portions.length > 0 || hasSelectsToAdd(run)
+    hasOther ||
+    ended.size + effects.size + cancels.size + bound.size + run.partialCommits.length > 0 ||
+    hasSelectsToAdd(run)
   );
 }
 
@@ -70,12 +72,14 @@ export function hasChanges(run: Run): boolean {
  */
 export function commitOf(run: Run, input: CommitInput): Commit {
   const { outgoing, keepsLock } = input;
-  const [portion] = run.portions;
-  const draft = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
+  const [partialCommit] = run.partialCommits;
+  const draft = partialCommit
+    ? partialCommitCommit(run, partialCommit, outgoing)
+    : lastCommit(run, outgoing, keepsLock);
   if (showsDebt(run, draft, input)) Object.assign(draft, { mark: "owed" });
-  const stored = spilledOf(run, draft, portion?.data.journal ?? run.journal.entries);
+  const stored = spilledOf(run, draft, partialCommit?.data.journal ?? run.journal.entries);
   if (stored) Object.assign(draft, { spilled: stored });
-  if (run.origin.process.labels && input.labels && !portion) Object.assign(draft, relabel(run, input.labels));
+  if (run.origin.workflow.labels && input.labels && !partialCommit) Object.assign(draft, relabel(run, input.labels));
   const request = requestOf(run.origin.id, draft, input);
   // The end of a state gives back all its places.
   if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
@@ -87,7 +91,7 @@ export function commitOf(run: Run, input: CommitInput): Commit {
  * @param labels as {@link Setting} has them
  */
 export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
-  const hasLabel = isOwing(run) || (markOf(run) ?? run.origin.process.labels) !== undefined;
+  const hasLabel = isOwing(run) || (markOf(run) ?? run.origin.workflow.labels) !== undefined;
   return needsJournal(run) || (labels === undefined && hasLabel);
 }
 
@@ -102,8 +106,8 @@ function showsDebt(run: Run, { data }: Draft, { hasDebts = false, isEncoded = fa
 }
 
 function markOf(run: Run): Mark | undefined {
-  const [portion] = run.portions;
-  if (portion) return portion.data.retries ? "retrying" : undefined;
+  const [partialCommit] = run.partialCommits;
+  if (partialCommit) return partialCommit.data.retries ? "retrying" : undefined;
   const result = outcomeOf(run);
   if (result === undefined) return run.retries.size > 0 ? "retrying" : undefined;
   if (run.owed) return "owed";
@@ -114,14 +118,14 @@ function markOf(run: Run): Mark | undefined {
 export function needsJournal(run: Run): boolean {
   const { journal, data, loops } = run;
   if (journal.isApart) return false;
-  if (journal.isLarge || run.portions.length > 0) return true;
+  if (journal.isLarge || run.partialCommits.length > 0) return true;
   const parts = { input: data.input, dates: data.dates, loops: Object.fromEntries(loops) };
   return maySpill(run) && !isOver(run) && hasLargeValue(parts);
 }
 
 /** A node reads the input of a task from its data. A task and a message have few commits. */
 function maySpill({ origin }: Run): boolean {
-  return !origin.process.task && !isMessage(origin.id);
+  return !origin.workflow.task && !isMessage(origin.id);
 }
 
 /** A failed run has its values in its data, so that a client of 0.2.0 can retry it. */
@@ -160,7 +164,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
       data: endOf(headOf(run), {
         status,
         result,
-        ...(kept ?? { undone: "error" in result && hasUndone(run) }),
+        ...(kept ?? { compensated: "error" in result && hasCompensated(run) }),
         owed: owedOf(run, result),
         values: kept ? {} : unreadOf(run),
       }),
@@ -199,32 +203,32 @@ function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningDa
 }
 
 /** It adds no select, and leaves the variables to the last commit. */
-function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Draft {
+function partialCommitCommit(run: Run, partialCommit: PartialCommit, outgoing: Outgoing): Draft {
   const before = run.stored.data;
-  const { journal } = portion.data;
+  const { journal } = partialCommit.data;
   const keep = factsOf(before).isApart ? sharedLength(before.journal, journal) : 0;
   const layout = run.journal.isApart && formatFor({ isApart: true });
-  const effects = portion.effects.map((op) => run.unstored.effects.get(op) as Effect);
+  const effects = partialCommit.effects.map((op) => run.unstored.effects.get(op) as Effect);
   return {
-    data: withStreams({ ...portion.data, ...layout, turn: run.turns + 1 }, outgoing),
+    data: withStreams({ ...partialCommit.data, ...layout, turn: run.turns + 1 }, outgoing),
     ...(run.journal.isApart && { journal: { keep, add: journal.slice(keep) } }),
     mark: markOf(run),
     ...effectsOf(run, effects),
-    begun: portion.begun,
+    begun: partialCommit.begun,
     published: outgoing.published,
     add: [],
-    cancel: portion.cancels,
-    bound: portion.bound,
-    disown: portion.disowned,
+    cancel: partialCommit.cancels,
+    bound: partialCommit.bound,
+    disown: partialCommit.disowned,
   };
 }
 
-function effectsOf(run: Run, effects: readonly Effect[]): Pick<Draft, "effects" | "circle" | "mustEnd"> {
-  const { mustEnd, eager } = run.origin.process;
+function effectsOf(run: Run, effects: readonly Effect[]): Pick<Draft, "deadlock" | "effects" | "mustEnd"> {
+  const { mustEnd, eager } = run.origin.workflow;
   const checked = checkCalls(effects, run.open.newCalls);
   return {
     mustEnd: mustEnd === true || (eager === true && run.turns > 0),
-    ...("effect" in checked ? { effects: [], circle: checked } : { effects: checked }),
+    ...("effect" in checked ? { effects: [], deadlock: checked } : { effects: checked }),
   };
 }
 
@@ -237,12 +241,12 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeli
   const { origin, data, keeps } = run;
   const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
   // A retry of its caller lets a cancelled child continue.
-  const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.process.task);
+  const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.workflow.task);
   if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
-  const undone = hasUndone(run) && { undone: true as const };
-  return mayRetry && !run.owed ? { forRetry: { ...stored, ...undone } } : { forTimeline: stored };
+  const compensated = hasCompensated(run) && { undone: true as const };
+  return mayRetry && !run.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
 }
 
 /** An end that keeps nothing of the run still tells which signals it has not read. */
@@ -251,18 +255,18 @@ function unreadOf({ origin, takeover, unfinished }: Run): Pick<DoneData, "unread
   return unread.length > 0 ? { unread } : {};
 }
 
-function hasUndone(run: Run): boolean {
+function hasCompensated(run: Run): boolean {
   return run.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
 }
 
 /** An object and its messages cannot. */
 function canBeRetried({ keeps, origin }: Run): boolean {
-  return keeps === "all" && (!isBuiltIn(origin.process) || origin.process.task === true);
+  return keeps === "all" && (!isBuiltIn(origin.workflow) || origin.workflow.task === true);
 }
 
 function owedOf(run: Run, result: Completion): End["owed"] {
   if (run.owed) return canBeRetried(run) ? run.owed : { ...run.owed, isFinal: true };
-  return "error" in result && result.error.message.includes(undoingText) ? false : undefined;
+  return "error" in result && result.error.message.includes(compensatingText) ? false : undefined;
 }
 
 /** @throws SlctError `not_durable` */

@@ -22,13 +22,13 @@ import type { Scope } from "./scope.js";
 export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonly Open[]): OpenLoop | undefined {
   for (const open of waiting) if (run.stopped.delete(open.op)) run.open.add(open, run.registered.has(open.op));
   const mark = run.journal.get(owedMark(slot)) as OwedMark | undefined;
-  run.slot = { number: slot, asked: waiting.map(({ op }) => op), counts: mark?.again && mark.counts };
-  return mark?.again && { kind: "loop", op: mark.op, is: mark.is, thread: scope.thread };
+  run.compensationTurn = { number: slot, asked: waiting.map(({ op }) => op), counts: mark?.again && mark.counts };
+  return mark?.again && { kind: "loop", op: mark.op, is: mark.is, branch: scope.branch };
 }
 
 /** The replay has reached the mark of this slot. @returns the operations that the compensation waits for */
 export function putOff(run: Run, scope: Scope): readonly Open[] {
-  const { asked = [], counts = {} } = run.slot ?? {};
+  const { asked = [], counts = {} } = run.compensationTurn ?? {};
   const waiting = asked.flatMap((op) => run.open.get(op) ?? []);
   for (const open of waiting) {
     run.open.delete(open.op);
@@ -41,7 +41,7 @@ export function putOff(run: Run, scope: Scope): readonly Open[] {
 
 /** @param thrown the operations that the error has come from, as far as that is known */
 export function failSlot(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
-  const { journal, open, slot } = run;
+  const { journal, open, compensationTurn: slot } = run;
   const op = owedMark(slot?.number ?? 0);
   const asked = slot?.asked ?? [];
   const entries = asked.flatMap((one) => journal.get(one) ?? []);

@@ -11,7 +11,7 @@ import { runNotes } from "./notes.js";
 import type { Run } from "./run.js";
 
 export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "process" | "version" | "request"> {
-  return { process: origin.process.name, version: origin.process.version, ...(request !== undefined && { request }) };
+  return { process: origin.workflow.name, version: origin.workflow.version, ...(request !== undefined && { request }) };
 }
 
 /** @param added the selects that the commit adds */

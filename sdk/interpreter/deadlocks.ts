@@ -8,14 +8,14 @@ import type { WrittenError } from "../../runs/format/run.js";
 import type { OpenSelect } from "./open.js";
 import type { Effect } from "./run.js";
 
-export interface Circle {
+export interface Deadlock {
   readonly kind: "circle";
   readonly effect: Effect;
   readonly error: WrittenError;
 }
 
 /** @returns the effects as they are to be stored, or the first call that closes a circle */
-export function checkCalls(effects: readonly Effect[], calls: Iterable<OpenSelect>): readonly Effect[] | Circle {
+export function checkCalls(effects: readonly Effect[], calls: Iterable<OpenSelect>): readonly Effect[] | Deadlock {
   if (!effects.some((effect) => effect.kind === "spawn" && effect.spawn.data.callers)) return effects;
   const awaited = new Set(Array.from(calls, ({ cases }) => (cases.length === 1 ? cases[0]?.Chan : undefined)));
   const checked: Effect[] = [];

@@ -23,6 +23,6 @@ export function keepsDates({ origin: { data } }: Run): boolean {
 
 /** Workers up to 0.4 would replay the run differently from now on. No step may begin before that is stored. */
 export function excludeOlderWorkers(run: Run): void {
-  if (!run.excludesOlderWorkers) run.unstored.hasOther = true;
+  if (!run.excludesOlderWorkers) run.unstored.mustCommit = true;
   run.excludesOlderWorkers = true;
 }

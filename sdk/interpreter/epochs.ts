@@ -14,7 +14,7 @@ const firstEpoch: Epoch = {};
 /** The note for a result that the code gets for the first time. */
 export function newEpoch({ data: { retried }, origin }: Run): Epoch {
   if (!retried?.keys) return firstEpoch;
-  return { epoch: retried.keys, ...(origin.process.ignoresEpochs && { keepsDraws: true }) };
+  return { epoch: retried.keys, ...(origin.workflow.ignoresEpochs && { keepsDraws: true }) };
 }
 
 /** The note of an entry or an iteration, without its other members. */

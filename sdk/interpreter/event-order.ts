@@ -100,7 +100,7 @@ export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: str
   if (last.lateFor === select.op) return true;
   if (run.isReplay || mayHaveGoneOn(run)) return false;
   run.journal.replace({ ...last, lateFor: select.op });
-  run.unstored.hasOther = true;
+  run.unstored.mustCommit = true;
   excludeOlderWorkers(run);
   return true;
 }

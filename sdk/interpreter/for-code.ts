@@ -49,7 +49,7 @@ export {
   tell,
   use,
   withdrawLoser,
-  type Answer,
+  type OperationAnswer as Answer,
   type Did,
   type Mismatch,
 } from "./operations.js";

@@ -21,11 +21,11 @@ import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
 import { beginRounds } from "./exhaustion.js";
-import { callsOf, cancelBound, noteOwner, noteStoppedBranches, releaseEffects, stopThreads } from "./operations.js";
+import { callsOf, cancelBound, noteOwner, noteStoppedBranches, releaseEffects, stopBranches } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
-import { dropPortion, isFull } from "./partial-commits.js";
-import { needsPutBack } from "./selects.js";
-import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noTrouble } from "./run.js";
+import { dropPartialCommit, isFull } from "./partial-commits.js";
+import { needsCommit } from "./selects.js";
+import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noRefusals } from "./run.js";
 import { moveOf } from "./since.js";
 import { atMostOnce, endAttempt, startableSteps, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
 import { forgetClosed } from "./notes.js";
@@ -77,7 +77,7 @@ export function step(run: Run, input: Input): void {
       return void (run.clockMs = Math.round(input.nowMs));
     case "handedOut":
       run.skewMs = input.skewMs ?? 0;
-      return void Object.assign(run.occupancy, { count: input.selects, delivered: input.results });
+      return void Object.assign(run.selectCount, { count: input.selects, delivered: input.results });
     case "results":
       return addResults(run, input);
     case "attemptEnded": {
@@ -89,9 +89,9 @@ export function step(run: Run, input: Input): void {
     case "paused":
       return beginRounds(run, input.afterMs);
     case "keepSelect":
-      return void (run.occupancy.count += 1);
+      return void (run.selectCount.count += 1);
     case "notStored":
-      return void (run.trouble = { ...run.trouble, isTooMuch: isLasting(input.error) });
+      return void (run.refusals = { ...run.refusals, isTooMuch: isLasting(input.error) });
     case "hasJournals":
       return needsJournal(run) ? run.journal.moveApart() : undefined;
     case "hasNewForm":
@@ -101,10 +101,10 @@ export function step(run: Run, input: Input): void {
     case "accepted":
       return accepted(run, input.op, input.input);
     case "checked":
-      return void (run.unstored.hasOther ||= !run.isReplay);
+      return void (run.unstored.mustCommit ||= !run.isReplay);
     case "threw":
       // What the function has left behind, for example in Promise.all, does not know what the function knew.
-      if (input.isMain) run.main.thread.knowsOfEnd = false;
+      if (input.isMain) run.main.branch.knowsOfEnd = false;
       return run.phase.is === "running" ? fail(run, input) : undefined;
     case "ended":
       return isOver(run) ? undefined : end(run, input.outcome);
@@ -125,7 +125,7 @@ export function step(run: Run, input: Input): void {
     case "keepLess":
       return run.journal.replace(input.entry);
     case "joinPortions":
-      return void run.portions.splice(0);
+      return void run.partialCommits.splice(0);
   }
 }
 
@@ -144,10 +144,10 @@ export type Ready =
  */
 export function takeReady(run: Run, hasOutput = false): Ready {
   if (run.phase.is === "broken") return { kind: "broken", error: run.phase.error };
-  if (run.portions.length > 0) return { kind: "store", keepsLock: true };
+  if (run.partialCommits.length > 0) return { kind: "store", keepsLock: true };
   const { awake, due } = run.open;
   // Steps that follow each other would keep the lock for ever, and with it the selects that have had their results.
-  const yields = due.size === awake.size && (needsPutBack(run) || startableSteps(run).length === 0);
+  const yields = due.size === awake.size && (needsCommit(run) || startableSteps(run).length === 0);
   const keepsLock = !isOver(run) && awake.size > 0 && !yields;
   return keepsLock && !hasOutput && !mustStore(run)
     ? { kind: "work", start: takeDue(run) }
@@ -181,14 +181,14 @@ function end(run: Run, outcome: Completion): void {
 
 function stored(run: Run, commit: Commit): void {
   const { data, journal, vars, add, cancel, begun, spilled } = commit;
-  const [portion] = run.portions;
-  run.occupancy.count += add.length - cancel.length;
+  const [partialCommit] = run.partialCommits;
+  run.selectCount.count += add.length - cancel.length;
   run.turns += 1;
-  run.trouble = noTrouble;
-  if (portion && "journal" in data) {
+  run.refusals = noRefusals;
+  if (partialCommit && "journal" in data) {
     run.journal.storedAs(data.journal);
-    run.stored = { data, vars: run.stored.vars, registered: portion.registered, spill: spilled?.spill };
-    return dropPortion(run);
+    run.stored = { data, vars: run.stored.vars, registered: partialCommit.registered, spill: spilled?.spill };
+    return dropPartialCommit(run);
   }
   const announced = new Set(begun.map(({ op }) => op));
   for (const one of run.open.atMostOnce) one.isAnnounced = announced.has(one.op);
@@ -209,7 +209,7 @@ function stored(run: Run, commit: Commit): void {
 function accepted(run: Run, op: string | undefined, input: StoredInput | undefined): void {
   const replaced = <T>(given: T): T => Object.assign({}, given, input, { raw: undefined });
   // No step may begin before the new input is stored: the schema could give another one after a crash.
-  if (input) run.unstored.hasOther = true;
+  if (input) run.unstored.mustCommit = true;
   if (op === undefined) {
     run.data = replaced(run.data);
     run.stored = { ...run.stored, data: run.data };
@@ -229,5 +229,5 @@ function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { c
   releaseEffects(run);
   mark(run, marks.failed, { ...callsOf(run), ...(causes.length > 0 && { causes }) });
   run.phase = { is: "stopping", causes };
-  stopThreads(run, new Failure(`the process has failed: ${message}`, { code: "cancelled" }));
+  stopBranches(run, new Failure(`the process has failed: ${message}`, { code: "cancelled" }));
 }

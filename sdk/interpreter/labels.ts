@@ -18,11 +18,11 @@ const ownMax = labelsMax - 1;
 export function relabel({ origin, vars, stored }: Run, before: Labels): Relabelled {
   const labels: Record<string, string> = { ...before };
   const skipped: string[] = [];
-  const names = origin.process.labels ?? [];
+  const names = origin.workflow.labels ?? [];
   for (const name of names) {
     const value = vars[name] ?? undefined;
     const skip = (why: string) =>
-      skipped.push(`workflow ${origin.process.name}: the label ${name} is skipped, because ${why}`);
+      skipped.push(`workflow ${origin.workflow.name}: the label ${name} is skipped, because ${why}`);
     if (!isLabelValue(value)) {
       // A label of the start stays. One that came from the variable goes with its value, and a fork has copied that.
       if (labels[name] === stored.vars[name] || origin.data.retried?.forkOf !== undefined) delete labels[name];

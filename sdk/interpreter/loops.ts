@@ -2,7 +2,7 @@
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
 import { readAs } from "../../runs/format/format.js";
-import { isAnswerOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
+import { isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { childTypesIn } from "../../runs/rules/rewind/children.js";
 import { exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../runs/rules/rewind/values.js";
 import type {
@@ -31,7 +31,7 @@ const sparedMax = 1000;
 export function waitOfLoop({ journal, loops }: Run, loop: Named): OpenLoop | undefined {
   if (journal.get(loop.op) !== undefined) return { kind: "loop", ...loop };
   const untilCancelled = loops.get(loop.op)?.cancelled;
-  return untilCancelled && !loop.thread.cancellation.reason ? { kind: "loop", ...loop, untilCancelled } : undefined;
+  return untilCancelled && !loop.branch.cancellation.reason ? { kind: "loop", ...loop, untilCancelled } : undefined;
 }
 
 /** Gives the variables the values with which the stored iteration began. */
@@ -43,10 +43,10 @@ export function resumeLoop({ loops, vars }: Run, { op }: Named): void {
 }
 
 /** Records with what iteration `n` begins. */
-export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: number, stored: Stored): void {
+export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: number, stored: Stored): void {
   const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
-  const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
+  const cancelled = branch.cancellation.isUntold(branch) ? "untold" : true;
   const before: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
   const { t, spared, received, lostValues, childTypes, promises } = before;
   run.loops.set(op, {
@@ -62,7 +62,7 @@ export function keepCarry(run: Run, scope: Scope, { op, thread }: Named, n: numb
     ...(promises && { promises }),
     ...(spared && { spared }),
     ...(t !== undefined && { t }),
-    ...(thread.cancellation.reason && { cancelled }),
+    ...(branch.cancellation.reason && { cancelled }),
   });
 }
 
@@ -71,7 +71,7 @@ export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: 
   const time = enterIteration(run, scope, op);
   const frame = run.loops.get(op) as LoopFrame;
   scope.loop = op;
-  const iteration = newScope(`${op}@${frame.n}`, scope.thread, scope);
+  const iteration = newScope(`${op}@${frame.n}`, scope.branch, scope);
   iteration.begun = { results: run.results, epoch: epochIn(frame), time };
   return { frame, iteration };
 }
@@ -138,7 +138,7 @@ function dropIteration(
   for (const map of [run.used, run.stopped, run.loops, run.ended, run.varChanges.selects])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   const dropped = run.journal.drop(iteration.path);
-  if (isBuiltIn(run.origin.process)) return { dropped, spared, values: undefined, traces: {} };
+  if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };
   const { seed } = run.data;
   const values = valuesIn({ id: run.origin.id, seed }, dropped, inner);
   return { dropped, spared, values, traces: tracesIn(run, dropped, [frame ?? {}, ...inner]) };
@@ -167,17 +167,17 @@ function disownUnknown(run: Run, ids: ReadonlySet<string>, value: unknown): Loop
 
 /** @param id that of a child or a promise, or the channel for the answer to a request */
 function channelsOf({ origin }: Run, id: string): readonly string[] {
-  return isPromiseOf(origin.id, id) || isAnswerOf(ownerOf(id) ?? "", id) ? [id] : ownChannels(id);
+  return isPromiseOf(origin.id, id) || isReplyOf(ownerOf(id) ?? "", id) ? [id] : ownChannels(id);
 }
 
 type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonly string[] };
 
 /** One entry takes the place of the loop. */
-export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, end: LoopEnd): void {
+export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, end: LoopEnd): void {
   // A failed iteration keeps its entries, and they must tell which of its values have returned.
   if ("error" in end) noteStoppedBranches(run, iteration);
   // A retry of its caller lets a cancelled child continue.
-  const mayContinue = !isCancelled(run) || run.slot !== undefined || run.data.parent !== undefined;
+  const mayContinue = !isCancelled(run) || run.compensationTurn !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
   const frame = run.loops.get(op);
   const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration) };
@@ -201,7 +201,7 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
     ...(!last && values && withValues(frame ?? {}, values)),
     ...(!last && traces),
     ...(spared && iteration.parent?.inLoop && { spared }),
-    ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }),
+    ...(branch.knowsOfEnd && branch.cancellation.reason && { told: true }),
   });
 }
 

@@ -20,7 +20,7 @@ export function beginMap(
   scope: Scope,
   given: { total: number; concurrency: number; fingerprint: string },
 ): OpenMap {
-  const named = { op: scope.path, is: "map", thread: scope.thread };
+  const named = { op: scope.path, is: "map", branch: scope.branch };
   const concurrency = recorded(run, named, given.concurrency, given.fingerprint);
   const map: OpenMap = { scope, concurrency, counts: { total: given.total, completed: 0, failed: 0, running: 0 } };
   // Calls end with the map, and spawned runs do not.
@@ -47,7 +47,7 @@ export function completeItem(run: Run, map: OpenMap, wanted: number): void {
   // The last worker may have begun items without a write.
   const mayChange = wanted !== map.concurrency && !run.isReplay && run.agenda.at(-1)?.kind !== "delivered";
   if (!mayChange && run.journal.get(`${scope.path}.0.${counts.completed}`) === undefined) return;
-  const changes = Object.assign(newScope(`${scope.path}.0`, scope.thread, scope), { count: counts.completed - 1 });
+  const changes = Object.assign(newScope(`${scope.path}.0`, scope.branch, scope), { count: counts.completed - 1 });
   map.concurrency = recorded(run, nameOperation(run, changes, { kind: "map" }), wanted);
 }
 
@@ -64,6 +64,6 @@ function recorded(run: Run, { op, is }: Named, concurrency: number, given?: stri
   const entry = { op, is, did: true as const, concurrency, ...(given !== undefined && { given }), ...nowNotes(run) };
   run.journal.push(entry);
   addLoad(run, entry);
-  run.unstored.hasOther = true;
+  run.unstored.mustCommit = true;
   return concurrency;
 }

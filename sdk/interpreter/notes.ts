@@ -124,7 +124,7 @@ export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): 
 
 /** A replay repeats what has been noted. An object notes nothing, because each of its messages is a run. */
 export function notePast(run: Run, entries: readonly PastEntry[]): void {
-  if (!isOff(run) && !run.isReplay && !run.origin.process.eager && entries.length > 0)
+  if (!isOff(run) && !run.isReplay && !run.origin.workflow.eager && entries.length > 0)
     run.past = withPast(run.past, entries, mapNotes(run));
 }
 
@@ -147,7 +147,8 @@ export function noteAborted(run: Run, step: OpenStep): void {
   const { op, is, state } = step;
   const { aborted, retries, ended, origin, journal } = run;
   const wasStored = retries.has(op) || ended.has(op) || origin.data.begun?.some((one) => one.op === op);
-  if (run.isReplay || origin.process.eager || aborted.size >= abortedMax || !(state === "running" || wasStored)) return;
+  if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !(state === "running" || wasStored))
+    return;
   aborted.set(op, { op, is, after: journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
 }
 

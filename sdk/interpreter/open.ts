@@ -6,13 +6,13 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { HostedCall, LoopFrame } from "../../runs/format/run.js";
 import type { Duration } from "../values/duration.js";
-import type { Thread } from "./cancellation.js";
+import type { Branch } from "./cancellation.js";
 
 /** An operation with its place in the code, and its label. */
 export interface Named {
   readonly op: string;
   readonly is: string;
-  readonly thread: Thread;
+  readonly branch: Branch;
 }
 
 export type Open = OpenSelect | OpenStep | OpenLoop;

@@ -8,12 +8,12 @@ import { readAs } from "../../runs/format/format.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { caseOps, labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/format/operation.js";
-import { letterOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
+import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
-import type { Thread } from "./cancellation.js";
+import type { Branch } from "./cancellation.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
@@ -32,7 +32,7 @@ export interface Mismatch {
 }
 
 /** The end of a wait, for the code. */
-export type Answer =
+export type OperationAnswer =
   { readonly open: Open; readonly entry: JournalEntry } | { readonly open: Open; readonly error: Error };
 
 export type Did = Extract<JournalEntry, { readonly did: unknown }>;
@@ -58,19 +58,20 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
     if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
   }
   // Corrected code of a compensation may ask for more than it did before it failed. Later ones have those numbers.
-  if (run.slot?.counts?.[scope.path] === scope.count) scope.count += run.slot.number * opsOfSlot;
+  if (run.compensationTurn?.counts?.[scope.path] === scope.count)
+    scope.count += run.compensationTurn.number * opsOfSlot;
   const op = nextOp(scope);
-  if (isCleanup(run, scope.thread, operation)) run.hasCleanedUp = true;
-  run.slot?.asked.push(op);
+  if (isCleanup(run, scope.branch, operation)) run.hasCleanedUp = true;
+  run.compensationTurn?.asked.push(op);
   run.probe?.asked.set(op, operation);
   run.probe?.turns.set(op, run.given?.op ?? "");
-  return { op, is, thread: scope.thread };
+  return { op, is, branch: scope.branch };
 }
 
 /** Whether a `catch` or a `finally` asks for work after the interruption of the run. */
-function isCleanup({ main }: Run, thread: Thread, operation: Operation): boolean {
-  const { cancellation } = thread;
-  if (!main.thread.cancellation.reason || !cancellation.reason || cancellation.isUntold(thread)) return false;
+function isCleanup({ main }: Run, branch: Branch, operation: Operation): boolean {
+  const { cancellation } = branch;
+  if (!main.branch.cancellation.reason || !cancellation.reason || cancellation.isUntold(branch)) return false;
   if (operation.kind === "select") return operation.cases.some(({ Op }) => Op === caseOps.send);
   return operation.kind === "step" || operation.kind === "spawn" || operation.kind === "scope";
 }
@@ -110,11 +111,11 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
 }
 
 /** @throws Error of the cancellation if the thread does not know of it yet. Nothing interrupts undoing */
-export function tell({ phase }: Run, thread: Thread): void {
-  const { reason } = thread.cancellation;
-  if (phase.is === "undoing" || phase.is === "legacyCompensation" || !reason || !thread.cancellation.isUntold(thread))
+export function tell({ phase }: Run, branch: Branch): void {
+  const { reason } = branch.cancellation;
+  if (phase.is === "undoing" || phase.is === "legacyCompensation" || !reason || !branch.cancellation.isUntold(branch))
     return;
-  thread.knowsOfEnd = true;
+  branch.knowsOfEnd = true;
   throw reason;
 }
 
@@ -131,7 +132,7 @@ export function addOpen(run: Run, open: Open): void {
 }
 
 /** Whether this is done before a run that has failed undoes anything: protected scopes, and steps that clean up. */
-function mayGoOn({ kind, thread: { cancellation, knowsOfEnd } }: Open): boolean {
+function mayGoOn({ kind, branch: { cancellation, knowsOfEnd } }: Open): boolean {
   return cancellation.isProtected || (kind === "step" && knowsOfEnd && cancellation.reason !== undefined);
 }
 
@@ -145,7 +146,7 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
     makeRoom(run);
     run.journal.push(entry);
     // No step may run ahead of a refusal: after a crash the service could accept the effect.
-    run.unstored.hasOther = true;
+    run.unstored.mustCommit = true;
     return entry;
   }
   const effect = make(op);
@@ -186,7 +187,7 @@ export function use(run: Run, scope: Scope, op: string, id: string): void {
 }
 
 /** The process `id` is cancelled when the operation ends. Without one it goes on. */
-export function bind({ bound, named }: Run, id: string, op: string | undefined): void {
+export function bind({ ownedChildren: bound, named }: Run, id: string, op: string | undefined): void {
   if (op !== undefined) return void bound.set(id, op);
   bound.delete(id);
   named.delete(id);
@@ -203,18 +204,19 @@ export function namedToCancel({ named, unstored }: Run): string[] {
 }
 
 /** The worker has looked who has started one of {@link namedToCancel}. */
-export function noteOwner({ named, unstored, portions }: Run, id: string, isForeign: boolean): void {
+export function noteOwner({ named, unstored, partialCommits }: Run, id: string, isForeign: boolean): void {
   named.delete(id);
   if (!isForeign) return;
   unstored.bound.delete(id);
-  for (const [at, portion] of portions.entries())
-    portions[at] = { ...portion, bound: portion.bound.filter((one) => one !== id) };
+  for (const [at, partialCommit] of partialCommits.entries())
+    partialCommits[at] = { ...partialCommit, bound: partialCommit.bound.filter((one) => one !== id) };
 }
 
 /** The body of a `p.scope` has returned in time: what it has spawned belongs to the code around it now. */
 export function passSpawns(run: Run, part: Scope): void {
-  if (part.thread.cancellation.reason !== undefined) return;
-  for (const [id, op] of run.bound) if (op === spawnsOf(part)) bind(run, id, part.parent && spawnsOf(part.parent));
+  if (part.branch.cancellation.reason !== undefined) return;
+  for (const [id, op] of run.ownedChildren)
+    if (op === spawnsOf(part)) bind(run, id, part.parent && spawnsOf(part.parent));
 }
 
 // ---- what is open
@@ -224,7 +226,7 @@ export function isWaiting({ open, stopped }: Run, op: string): boolean {
 }
 
 /** IDs of the processes whose results the open operations await, if those go on without their caller. */
-export function callsOf({ open, bound }: Run, prefix = ""): { readonly calls?: string[] } {
+export function callsOf({ open, ownedChildren: bound }: Run, prefix = ""): { readonly calls?: string[] } {
   const calls = [...open.values()].flatMap((one) => {
     const chan = one.kind === "select" && one.op.startsWith(prefix) && onlyReceive(one);
     const id = chan && ownerOf(String(chan));
@@ -245,7 +247,7 @@ export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
   notePlace(run, open, entry);
   // The cancellation has ended the step, or was told in the loop.
   const work = readAs(entry, "step", "loop");
-  if ((open.kind === "step" && open.aborted && work?.error) || work?.isTold) open.thread.knowsOfEnd = true;
+  if ((open.kind === "step" && open.aborted && work?.error) || work?.isTold) open.branch.knowsOfEnd = true;
   return open;
 }
 
@@ -265,7 +267,7 @@ export function refusalOf(
   const sinceMs = entry.t ?? run.since.get(op) ?? run.clockMs;
   if (wait.refusal === undefined && error) {
     run.journal.replace({ ...entry, t: sinceMs, refused: error });
-    run.unstored.hasOther = run.needsNewWorker = true;
+    run.unstored.mustCommit = run.needsNewWorker = true;
   }
   return { sinceMs };
 }
@@ -273,9 +275,9 @@ export function refusalOf(
 /** The entry of a refused signal or request keeps only its sender, and where the answer goes. */
 export function dropRefusedValue({ journal }: Run, entry: JournalEntry): void {
   const { data, refusal } = readAs(entry, "wait") ?? {};
-  const kept = Object.entries(letterOf(data)).filter(([name]) => ["reply", "from", "t"].includes(name));
-  const letter = { ...Object.fromEntries(kept), value: null };
-  if (refusal) journal.replace({ ...entry, data: letter, refused: shortError(refusal) });
+  const kept = Object.entries(storedSignalOf(data)).filter(([name]) => ["reply", "from", "t"].includes(name));
+  const storedSignal = { ...Object.fromEntries(kept), value: null };
+  if (refusal) journal.replace({ ...entry, data: storedSignal, refused: shortError(refusal) });
 }
 
 /** Ends a select before the service does, unless the code is about to get its result. */
@@ -311,18 +313,18 @@ export function withdrawLoser(run: Run, open: Open, next: string): boolean {
 }
 
 /** Tells the threads whose cancellation has begun with `error`: open selects throw, steps go on to their end. */
-export function interrupt(run: Run, error: Error): Answer[] {
-  const answers: Answer[] = [];
+export function interrupt(run: Run, error: Error): OperationAnswer[] {
+  const answers: OperationAnswer[] = [];
   for (const open of [...run.open.values()]) {
-    const { op, is, thread } = open;
-    if (thread.cancellation.reason !== error) continue;
+    const { op, is, branch } = open;
+    if (branch.cancellation.reason !== error) continue;
     if (open.kind === "step") abortStep(run, open, error);
     else if (open.kind === "select" && interruptSelect(run, open)) {
-      thread.knowsOfEnd = true;
+      branch.knowsOfEnd = true;
       answers.push({ open, error });
     } else if (open.kind === "loop" && open.untilCancelled !== undefined) {
       run.open.delete(op);
-      if (open.untilCancelled === true) thread.knowsOfEnd = true;
+      if (open.untilCancelled === true) branch.knowsOfEnd = true;
       answers.push({ open, entry: { op, is, value: null } });
     }
   }
@@ -330,8 +332,8 @@ export function interrupt(run: Run, error: Error): Answer[] {
 }
 
 /** For code that is told of a cancellation once, and interrupts its operations by itself. Only loops of a replay wait for that. */
-export function leaveCancellationToCode(run: Run): Answer[] {
-  run.main.thread.cancellation.tellsLater = false;
+export function leaveCancellationToCode(run: Run): OperationAnswer[] {
+  run.main.branch.cancellation.tellsLater = false;
   const loops = [...run.open.values()].filter((open) => open.kind === "loop" && open.untilCancelled !== undefined);
   for (const { op } of loops) run.open.delete(op);
   return loops.map((open) => ({ open, entry: { op: open.op, is: open.is, value: null } }));
@@ -342,7 +344,7 @@ export function leaveCancellationToCode(run: Run): Answer[] {
  * @param returnsValue a value that a select has received already stays with the run, for its next receive
  * @returns the error that ends a select, unless its result comes first
  */
-export function interruptOne(run: Run, open: Open, error: Error, returnsValue = false): Answer | undefined {
+export function interruptOne(run: Run, open: Open, error: Error, returnsValue = false): OperationAnswer | undefined {
   // The main function and the body of a loop catch an interruption, or fail the run with it.
   const canStop = (branch: string) => open.op.startsWith(`${branch}.`) && /^(.*\.)?\d+$/.test(branch);
   // Code cancels the task with the timer of a race that has ended. That says nothing about the branch which has begun the race.
@@ -356,11 +358,11 @@ export function interruptOne(run: Run, open: Open, error: Error, returnsValue = 
 /** The next commit cancels this child. */
 export function cancelChild(run: Run, id: string): void {
   if (!isRecorded(run)) addName(run, "bound", id);
-  run.bound.delete(id);
+  run.ownedChildren.delete(id);
 }
 
 /** The run has failed: its selects are withdrawn, and its steps aborted. */
-export function stopThreads(run: Run, error: Error): void {
+export function stopBranches(run: Run, error: Error): void {
   for (const open of run.open.values()) {
     if (mayGoOn(open)) continue;
     if (open.kind === "step") abortStep(run, open, error);
@@ -382,11 +384,11 @@ export function endOperation(run: Run, path: string): void {
 
 /** Cancels the children that are bound to the operations with this prefix. @param isStored a replay only forgets them */
 export function cancelBound(run: Run, prefix: string, isStored = false): void {
-  for (const [id, op] of run.bound) {
+  for (const [id, op] of run.ownedChildren) {
     if (!op.startsWith(prefix)) continue;
     if (isStored) run.named.delete(id);
     else addName(run, "bound", id);
-    run.bound.delete(id);
+    run.ownedChildren.delete(id);
   }
 }
 

@@ -9,7 +9,15 @@ import type { ResultOut } from "../../protocol/responses.js";
 import { lostEntry } from "../../runs/format/attempts.js";
 import { caseOps } from "../../runs/format/operation.js";
 import { dataOf } from "./data.js";
-import { isBuiltIn, noLoad, portionLists, type Load, type Portion, type PortionList, type Run } from "./run.js";
+import {
+  isBuiltIn,
+  emptyCommitSize,
+  partialCommitLists,
+  type CommitSize,
+  type PartialCommit,
+  type PartialCommitList,
+  type Run,
+} from "./run.js";
 
 /**
  * A commit is full with so much. The service takes 1,024 items in each list, and a message to an object is two states. Proxies
@@ -21,10 +29,10 @@ const valueWeight = 6;
 
 /** Whether the next commit has room for this value too. */
 export function fits(run: Run, value: unknown): boolean {
-  return run.portions.length === 0 && weightOf(run.unstored.load) + weigh(value) <= loadMax.weight;
+  return run.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= loadMax.weight;
 }
 
-export function isFull({ unstored: { load } }: Run): boolean {
+export function isFull({ unstored: { size: load } }: Run): boolean {
   return load.items >= loadMax.items || weightOf(load) >= loadMax.weight;
 }
 
@@ -32,13 +40,13 @@ export function isFull({ unstored: { load } }: Run): boolean {
 export function makeRoom(run: Run): void {
   if (run.origin.hasOneCommit || !isFull(run)) return;
   // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
-  if (isBuiltIn(run.origin.process) && run.unstored.load.items < loadMax.items) return;
-  run.portions.push(portionOf(run));
-  run.unstored.load = noLoad();
+  if (isBuiltIn(run.origin.workflow) && run.unstored.size.items < loadMax.items) return;
+  run.partialCommits.push(partialCommitOf(run));
+  run.unstored.size = emptyCommitSize();
 }
 
 /** Counts an entry of the journal, or with `isItem` something for a list of the commit. */
-export function addLoad({ unstored: { load } }: Run, value: unknown, isItem = false): void {
+export function addLoad({ unstored: { size: load } }: Run, value: unknown, isItem = false): void {
   load.unweighed.push(value);
   if (isItem) load.items += 1;
 }
@@ -47,18 +55,18 @@ export function addLoad({ unstored: { load } }: Run, value: unknown, isItem = fa
  * Whether the lists of all portions fit into one commit. That commit can be smaller than a portion: a loop that starts a child
  * with its large carry has dropped the carry by then.
  */
-export function canJoinPortions({ portions, unstored }: Run): boolean {
-  const items = portionLists.reduce((sum, list) => sum + unstored[list].size, 0);
-  return portions.length > 0 && items <= loadMax.items;
+export function canJoinPartialCommits({ partialCommits, unstored }: Run): boolean {
+  const items = partialCommitLists.reduce((sum, list) => sum + unstored[list].size, 0);
+  return partialCommits.length > 0 && items <= loadMax.items;
 }
 
 /** The service has stored the first portion. */
-export function dropPortion({ portions, unstored }: Run): void {
-  const portion = portions.shift();
-  for (const list of portionLists) for (const key of portion?.[list] ?? []) unstored[list].delete(key);
+export function dropPartialCommit({ partialCommits, unstored }: Run): void {
+  const partialCommit = partialCommits.shift();
+  for (const list of partialCommitLists) for (const key of partialCommit?.[list] ?? []) unstored[list].delete(key);
 }
 
-function weightOf(load: Load): number {
+function weightOf(load: CommitSize): number {
   for (const value of load.unweighed.splice(0)) load.weight += weigh(value);
   return load.weight;
 }
@@ -70,10 +78,10 @@ function weigh(value: unknown): number {
   return Math.max(text.length, values * valueWeight);
 }
 
-function portionOf(run: Run): Portion {
-  const { unstored, portions, open, registered } = run;
-  const newKeys = (list: PortionList) => {
-    const taken = portions.reduce((sum, portion) => sum + portion[list].length, 0);
+function partialCommitOf(run: Run): PartialCommit {
+  const { unstored, partialCommits, open, registered } = run;
+  const newKeys = (list: PartialCommitList) => {
+    const taken = partialCommits.reduce((sum, partialCommit) => sum + partialCommit[list].length, 0);
     return [...unstored[list].keys()].slice(taken);
   };
   const received = [...run.takeover.received, ...unreadOf(run)];

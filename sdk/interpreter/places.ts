@@ -42,7 +42,7 @@ export function notePlace({ places, isReplay, stored }: Run, open: Open, entry: 
 export function freePlace({ places, registered, stored, unstored }: Run, op: string): void {
   const phase = places.get(op)?.phase;
   if (!places.delete(op) || stored.data.takes?.[op] === undefined) return;
-  unstored.hasOther = true;
+  unstored.mustCommit = true;
   if (phase === "new" || phase === "used") unstored.spent.add(op);
   if (phase === "lost" && registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
 }

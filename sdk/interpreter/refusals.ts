@@ -16,7 +16,7 @@ import type { Commit, Outgoing } from "./commit.js";
 import { keepsDates } from "./earlier.js";
 import { Journal } from "./journal.js";
 import { bytesOf, fullestPart, isAboutValues, largestOp, tooMany, type Sent } from "./payload.js";
-import { canJoinPortions } from "./partial-commits.js";
+import { canJoinPartialCommits } from "./partial-commits.js";
 import { plainRequestOf, type Request } from "./request.js";
 import { isBuiltIn, type Effect, type Origin, type Run } from "./run.js";
 import { moveOf } from "./since.js";
@@ -54,7 +54,7 @@ export type Remedy =
 
 /** Restore the run from `origin`, tell its code of `error`, and give it `results`. */
 export interface Rewind {
-  readonly origin: Omit<Origin, "id" | "process">;
+  readonly origin: Omit<Origin, "id" | "workflow">;
   /** A refusal that no operation is to blame for. It ends the run, or fails the message of an object. */
   readonly error?: WrittenError;
   readonly results: readonly ResultOut[];
@@ -100,11 +100,11 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
       const lost = withoutBytes(run, refusal.largest);
       if ("run" in commit.data || "ran" in commit.data)
         return lost ? { kind: "keepLess", entry: lost } : { kind: "keepNothing" };
-      if (canJoinPortions(run)) return { kind: "joinPortions" };
+      if (canJoinPartialCommits(run)) return { kind: "joinPortions" };
       if (lost) return rewind(run, { ended: [...run.unstored.ended.values(), lost] });
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
-      return commit.mustEnd && !run.trouble.isTold
+      return commit.mustEnd && !run.refusals.isTold
         ? rewind(run, { error: writeError(error) })
         : { kind: "pause", error };
     }
@@ -159,7 +159,7 @@ function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError)
  * A `workflow()` is paused instead, so that it can continue with its bytes when the nodes have a store.
  */
 function withoutBytes({ origin, journal, unstored }: Run, op: string | undefined): JournalEntry | undefined {
-  if (origin.process.isWorkflow || op === undefined || !unstored.ended.has(op)) return undefined;
+  if (origin.workflow.isWorkflow || op === undefined || !unstored.ended.has(op)) return undefined;
   const entry = journal.get(op);
   const bytes = readAs(entry, "step")?.result?.value;
   if (entry === undefined || !isBytes(bytes)) return undefined;
@@ -200,9 +200,9 @@ function rewind(
     migrating: undefined,
     move: moveOf(run),
     mayHaveBegun: undefined,
-    occupancy: run.occupancy,
+    selectCount: run.selectCount,
     skewMs: run.skewMs,
-    trouble: { ...run.trouble, isTold: run.trouble.isTold || rest.error !== undefined },
+    refusals: { ...run.refusals, isTold: run.refusals.isTold || rest.error !== undefined },
   };
   return { kind: "rewind", rewind: { origin, results: run.unstored.results, ...rest } };
 }
@@ -233,7 +233,7 @@ const smallResultMax = 64 * 1024;
 export function rescueOf(run: Run, loss: Loss): Request {
   const data = rescuedData(run, loss);
   // Published values may be why the last commit was too much.
-  if (run.trouble.isTooMuch) return plainRequestOf(new Map(), data);
+  if (run.refusals.isTooMuch) return plainRequestOf(new Map(), data);
   const { published, streams, lastAttempt = 0, publishing } = loss.outgoing;
   return plainRequestOf(published, streams ? { ...data, streams, lastAttempt, publishing } : data);
 }
@@ -244,7 +244,7 @@ export function hasThrownBug(run: Run): boolean {
   // A run that was started by its name stays free for the next version, as long as it has done nothing.
   const isUntouched = origin.isPinned && stored.data === origin.data && unstored.ended.size === 0;
   if (phase.is !== "broken" || phase.error.code !== "bug" || isUntouched || moveOf(run)) return false;
-  return given !== undefined && isOperation(given.op) && !isBuiltIn(origin.process);
+  return given !== undefined && isOperation(given.op) && !isBuiltIn(origin.workflow);
 }
 
 /** The stored data with what the code has got since. A replay of `added` makes the effects that are not stored. */
@@ -269,7 +269,7 @@ export function withGiven(run: Run, stored: RunningData): { data: RunningData; a
 }
 
 export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
-  const { isTooMuch } = run.trouble;
+  const { isTooMuch } = run.refusals;
   const results = [...run.unstored.ended.values()].filter((entry) => !isTooMuch || bytesOf(entry) <= smallResultMax);
   const data = withEnded(run, results);
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));

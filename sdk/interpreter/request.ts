@@ -1,7 +1,7 @@
 /**
  * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
  */
-import { answerChannelFor, replyKeyIn } from "../../runs/format/ask.js";
+import { replyChannelFor, replyKeyIn } from "../../runs/format/ask.js";
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
 import { deletedResult, messageIn, replyChannelOf } from "../../runs/format/end.js";
 import { writeRun } from "../../runs/format/format.js";
@@ -9,7 +9,7 @@ import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import {
   inboxChannel,
-  isAnswerOf,
+  isReplyOf,
   isInboxOf,
   isMessage,
   isPromiseOf,
@@ -107,7 +107,7 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
   for (const state of states) covered.set(state, "value");
   const own = ownedBy(id, content, setting);
   // An answer that is owned and given up at once goes after the retention time, even if the run continues.
-  const disown = [...own.filter((chan) => isAnswerOf(id, chan)), ...content.disown];
+  const disown = [...own.filter((chan) => isReplyOf(id, chan)), ...content.disown];
   for (const one of add.flatMap(({ Cases }) => Cases ?? []))
     if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
   const newLabels = labels && (withMark(content.labels ?? labels, mark, setting.hasDebts) ?? content.labels);
@@ -163,7 +163,7 @@ function closesOf(id: string, content: Content, covered: Map<unknown, "value" | 
   const values = batchesOf(published);
   if ("result" in data) values.push({ Chan: resultChannel(id), Value: data.result });
   const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: callerEndedReason }));
-  for (const close of byCode) covered.set(close, isAnswerOf(id, close.Chan) ? "value" : "trace");
+  for (const close of byCode) covered.set(close, isReplyOf(id, close.Chan) ? "value" : "trace");
   for (const close of values) covered.set(close, "value");
   return [...byCode, ...values, ...cancellations];
 }
@@ -204,9 +204,9 @@ function ownedBy(id: string, { data, add, effects, published }: Content, { hasRe
     ...awaited.filter((chan) => isPromiseOf(id, chan) || isInboxOf(id, chan)),
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
-    ...closed.filter((chan) => chan === inboxChannel(id) || isAnswerOf(id, chan)),
+    ...closed.filter((chan) => chan === inboxChannel(id) || isReplyOf(id, chan)),
     // The answer then outlives the run that gives it.
-    ...(hasReferences ? cases.flatMap((one) => answerChannelFor(one) ?? []) : []),
+    ...(hasReferences ? cases.flatMap((one) => replyChannelFor(one) ?? []) : []),
     // Older clients do not say it when they start a run.
     ...("result" in data ? ownChannels(id) : []),
   ]);

@@ -68,7 +68,7 @@ export interface Run {
   /** The code has ended in its replay, before it got this answer of the journal. */
   unreplayed: JournalEntry | undefined;
   /** What has arrived and is not dealt with, in order. */
-  readonly agenda: Task[];
+  readonly agenda: AgendaItem[];
   /** Selects with a result that the code is about to get. */
   arrived: ReadonlySet<string>;
   clock: Clock;
@@ -94,7 +94,7 @@ export interface Run {
   /** Operations of threads that have stopped. Only the journal of a worker that let them go on has their answers. */
   readonly stopped: Map<string, Open>;
   /** IDs of called processes that are cancelled when their caller or its iteration ends, with the operation of the call. */
-  readonly bound: Map<string, string>;
+  readonly ownedChildren: Map<string, string>;
   /** IDs of the children with a key from the code that it may still cancel. Another run may have started them. */
   readonly named: Set<string>;
   /** IDs of the promises and children of iterations that run, by operation. */
@@ -104,11 +104,11 @@ export interface Run {
   /** Effects that wait for a lost place, by operation: see lost-places.ts. */
   readonly postponed: Map<string, { readonly entry: JournalEntry; readonly effect: Effect }>;
   /** For the mark `undo`: see `wentOn` of {@link JournalEntry}. */
-  readonly wentOn: string[];
+  readonly endedAfterFailure: string[];
   /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */
   keeps: "all" | "timeline" | "nothing";
   /** The turn of a compensation: see compensation.ts. */
-  slot: Slot | undefined;
+  compensationTurn: CompensationTurn | undefined;
   /** A compensation has failed. */
   owed: Owed | undefined;
   /** The code has something to undo. */
@@ -138,7 +138,7 @@ export interface Run {
   readonly ended: Map<string, JournalEntry>;
   /** Labels of the open selects that the service has, by ID. */
   readonly registered: Map<string, string>;
-  readonly occupancy: Occupancy;
+  readonly selectCount: SelectCount;
   /** The steps among them go when the code asks for them. */
   readonly mayHaveBegun: MayHaveBegun;
   /** Results for the code of an earlier version, and for threads that have stopped. */
@@ -170,20 +170,20 @@ export interface Run {
   /** What the service has. After a refusal the code runs again from here. */
   stored: Snapshot;
   unstored: Changes;
-  trouble: Trouble;
+  refusals: RefusalState;
   /** The first of these changes, if they are too many for one commit: see partial-commits.ts. */
-  readonly portions: Portion[];
+  readonly partialCommits: PartialCommit[];
 }
 
 /** What has come of the refusals since the last commit was stored. */
-export interface Trouble {
+export interface RefusalState {
   /** The service has refused the last commit for its size or content, so a rescue leaves out large results. */
   readonly isTooMuch: boolean;
   /** The code was told of such a refusal. */
   readonly isTold: boolean;
 }
 
-export const noTrouble: Trouble = { isTooMuch: false, isTold: false };
+export const noRefusals: RefusalState = { isTooMuch: false, isTold: false };
 
 export type OlderWay = NonNullable<RunningData["older"]>[number];
 
@@ -207,7 +207,7 @@ export interface HeldPlace {
   phase: "lost" | "new" | "used" | "spent";
 }
 
-export interface Slot {
+export interface CompensationTurn {
   readonly number: number;
   /** The operations that the compensation has asked for. */
   readonly asked: string[];
@@ -224,25 +224,25 @@ export interface MayHaveBegun {
 }
 
 /** The selects of the state while a worker holds it. One that has a result stays there until the run is put back. */
-export interface Occupancy {
+export interface SelectCount {
   count: number;
   /** Those that had a result at the hand-out. A put-back removes only these. */
   delivered: number;
 }
 
 /** The run when a commit was full. The lists have the keys of its {@link Changes}. */
-export interface Portion extends Readonly<Record<PortionList, readonly string[]>> {
+export interface PartialCommit extends Readonly<Record<PartialCommitList, readonly string[]>> {
   readonly data: RunningData;
   readonly registered: ReadonlyMap<string, string>;
   /** Steps with one attempt that had begun. */
   readonly begun: readonly JournalEntry[];
 }
 
-export const portionLists = ["ended", "effects", "cancels", "bound", "disowned"] as const;
-export type PortionList = (typeof portionLists)[number];
+export const partialCommitLists = ["ended", "effects", "cancels", "bound", "disowned"] as const;
+export type PartialCommitList = (typeof partialCommitLists)[number];
 
 /** What a commit has so far. */
-export interface Load {
+export interface CommitSize {
   /** Effects, children to cancel, and channels to give up. */
   items: number;
   weight: number;
@@ -267,7 +267,7 @@ export interface Snapshot {
 /** What a run is restored from. */
 export interface Origin extends Snapshot {
   readonly id: string;
-  readonly process: Definition;
+  readonly workflow: Definition;
   /** The stored selects, if the run moves to this version now. */
   readonly migrating?: readonly SelectOut[] | undefined;
   readonly move?: Move | undefined;
@@ -290,8 +290,8 @@ export interface Origin extends Snapshot {
   /** The cluster has the choice `timely`. */
   readonly hasTimely?: boolean;
   /** After a refusal: those of the run before. */
-  readonly occupancy?: Occupancy;
-  readonly trouble?: Trouble;
+  readonly selectCount?: SelectCount;
+  readonly refusals?: RefusalState;
   readonly skewMs?: number;
   /** It notes nothing for its timeline, and its end keeps only what a retry needs. */
   readonly keep?: "timeline" | "result" | undefined;
@@ -343,9 +343,9 @@ export interface Changes {
   /** Takes whose places the code has freed before the rates have counted them. */
   readonly spent: Set<string>;
   /** Something else must be stored before a step begins. */
-  hasOther: boolean;
+  mustCommit: boolean;
   /** Of those behind the last portion. */
-  load: Load;
+  size: CommitSize;
 }
 
 /** A change outside of the run that is made together with a put-back. The service may refuse it. */
@@ -364,9 +364,9 @@ export interface Timer {
 }
 
 /** agenda.ts says what each of these does. */
-export type Task =
+export type AgendaItem =
   | { readonly kind: "replay"; readonly at: number }
-  | { readonly kind: "result"; readonly result: ResultOut; readonly isHandedOut: boolean }
+  | { readonly kind: "result"; readonly result: ResultOut; readonly isDelivered: boolean }
   | { readonly kind: "stepEnded"; readonly entry: JournalEntry }
   | { readonly kind: "replayed" | "takeover" | "delivered" }
   | { readonly kind: "suspect" | "lose"; readonly steps: Set<OpenStep>; readonly why?: string | undefined };
@@ -399,7 +399,7 @@ export function newRun(origin: Origin): Run {
     entering: undefined,
     results: 0,
     epoch: {},
-    main: newScope("", new Cancellation().newThread()),
+    main: newScope("", new Cancellation().newBranch()),
     open: new OpenOperations(),
     isWide: false,
     needsNewWorker: data.minRelease !== undefined,
@@ -407,17 +407,17 @@ export function newRun(origin: Origin): Run {
     aborted: new Map(data.aborted?.map((step) => [step.op, step])),
     hasCleanedUp: false,
     stopped: new Map(),
-    bound: new Map(),
+    ownedChildren: new Map(),
     named: new Set(),
     used: new Map(),
     places: new Map(),
     postponed: new Map(),
-    wentOn: [],
+    endedAfterFailure: [],
     keeps: "all",
     hasDeferred: false,
     given: undefined,
     undoes: new Set(),
-    slot: undefined,
+    compensationTurn: undefined,
     owed: undefined,
     hasRefusedValue: data.refusedValue ?? false,
     probe: origin.isProbe && newProbe(),
@@ -431,7 +431,7 @@ export function newRun(origin: Origin): Run {
     timers: new Map(),
     ended: new Map(data.ended?.map((entry) => [entry.op, entry])),
     registered: new Map(registered),
-    occupancy: origin.occupancy ?? { count: registered.size, delivered: 0 },
+    selectCount: origin.selectCount ?? { count: registered.size, delivered: 0 },
     mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
     takeover: new Takeover(left, data.received),
     held: new Map(),
@@ -448,11 +448,11 @@ export function newRun(origin: Origin): Run {
     turns: data.turn,
     stored: { data, vars, registered, spill: origin.spill },
     unstored: noChanges(),
-    trouble: origin.trouble ?? noTrouble,
-    portions: [],
+    refusals: origin.refusals ?? noRefusals,
+    partialCommits: [],
   };
   // After a crash another worker could choose another version, whose steps would get the same idempotency keys.
-  if (origin.isPinned) run.unstored.hasOther = true;
+  if (origin.isPinned) run.unstored.mustCommit = true;
   if (left) withdrawLeft(run, left);
   return run;
 }
@@ -470,7 +470,7 @@ function newProbe(): Probe {
 
 function withdrawLeft({ unstored, registered }: Run, left: Left): void {
   for (const [id, { select }] of left) {
-    unstored.hasOther = true;
+    unstored.mustCommit = true;
     if (select.Result !== undefined || !registered.delete(id)) continue;
     unstored.cancels.add(id);
     unstored.interrupted.add(id);
@@ -489,12 +489,12 @@ export function noChanges(): Changes {
     bound: new Set(),
     disowned: new Set(),
     spent: new Set(),
-    hasOther: false,
-    load: noLoad(),
+    mustCommit: false,
+    size: emptyCommitSize(),
   };
 }
 
-export function noLoad(): Load {
+export function emptyCommitSize(): CommitSize {
   return { items: 0, weight: 0, unweighed: [] };
 }
 
@@ -527,7 +527,7 @@ export function thrownBy({ phase }: Run): readonly string[] | undefined {
 
 /** The cancellation of the run, or the end of its time. */
 export function interruptionOf({ main }: Run): Error | undefined {
-  return main.thread.cancellation.reason;
+  return main.branch.cancellation.reason;
 }
 
 export function isCancelled(run: Run): boolean {

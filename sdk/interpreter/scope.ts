@@ -7,7 +7,7 @@
  */
 import type { Epoch, Moment } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
-import type { Thread } from "./cancellation.js";
+import type { Branch } from "./cancellation.js";
 
 /** A part of the code that numbers its own operations: the main function, a thread, or an iteration of a loop. */
 export interface Scope {
@@ -21,7 +21,7 @@ export interface Scope {
   readonly inLoop: boolean;
   /** The loop that runs in this scope. Until it ends, only the body of the loop may ask for operations. */
   loop: string | undefined;
-  readonly thread: Thread;
+  readonly branch: Branch;
   /** It is the body of a `p.scope`. */
   isPart?: true;
   /** It numbers the items of a `p.map`. */
@@ -38,8 +38,8 @@ export interface TurnTime extends Moment {
 /** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */
 const opLengthMax = 240;
 
-export function newScope(path: string, thread: Thread, parent?: Scope): Scope {
-  return { path, parent, count: 0, ended: false, inLoop: path.includes("@"), loop: undefined, thread };
+export function newScope(path: string, branch: Branch, parent?: Scope): Scope {
+  return { path, parent, count: 0, ended: false, inLoop: path.includes("@"), loop: undefined, branch };
 }
 
 /** From now on `scope` is the body of a `p.scope`. */

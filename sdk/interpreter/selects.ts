@@ -41,9 +41,9 @@ type Room = Record<"retakes" | "waits" | "timers" | "calls", number>;
 
 /** How many of each queue fit into the next commit. */
 function roomOf(run: Run, queues: Queues, keepsLock: boolean): Room {
-  const { open, timers, occupancy, isWide, unstored } = run;
+  const { open, timers, selectCount, isWide, unstored } = run;
   const { newWaits, newCalls } = queues;
-  const stored = occupancy.count - unstored.cancels.size - (keepsLock ? 0 : occupancy.delivered);
+  const stored = selectCount.count - unstored.cancels.size - (keepsLock ? 0 : selectCount.delivered);
   const retakes = Math.max(0, Math.min(queues.retakes.length, selectsMax - stored));
   const used = stored + retakes;
   const allFit = !isWide && used + newWaits.size + timers.size + newCalls.size <= selectsMax;
@@ -63,9 +63,9 @@ export function hasSelectsToAdd(run: Run): boolean {
 }
 
 /** Whether selects wait for room that a put-back would make, with a result that brings the run back at once. */
-export function needsPutBack({ open, timers, occupancy, registered }: Run): boolean {
+export function needsCommit({ open, timers, selectCount, registered }: Run): boolean {
   const hasQueue = open.newWaits.size + timers.size + open.newCalls.size > 0;
-  return hasQueue && occupancy.count >= selectsMax && occupancy.count > registered.size + occupancy.delivered;
+  return hasQueue && selectCount.count >= selectsMax && selectCount.count > registered.size + selectCount.delivered;
 }
 
 export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {

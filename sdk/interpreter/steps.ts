@@ -161,7 +161,7 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   step.isExhausted = after.kind === "exhausted";
   step.begunMs = undefined;
   run.open.setState(step, "sleeping");
-  run.unstored.hasOther = true;
+  run.unstored.mustCommit = true;
   if (pauses(step)) excludeOlderWorkers(run);
   if (after.kind === "exhausted") {
     run.retries.set(op, { ...retry, isExhausted: true });
@@ -220,7 +220,7 @@ export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): 
   }
   const attempt = attemptOf(run, step.op);
   run.retries.set(step.op, lostRetry(run, step, { attempt, why }, run.retries.get(step.op)));
-  run.unstored.hasOther = true;
+  run.unstored.mustCommit = true;
   return undefined;
 }
 
@@ -236,7 +236,7 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
 /** The entry that a run stores before an announced step. It names the worker, so the next host can ask that worker. */
 export function announcementOf({ origin, clockMs }: Run, step: OpenStep): JournalEntry {
   const { worker: w } = origin;
-  return Object.assign(lostEntry(step), origin.process.isHosted && w !== undefined && { w, t: clockMs });
+  return Object.assign(lostEntry(step), origin.workflow.isHosted && w !== undefined && { w, t: clockMs });
 }
 
 /** The record of a step whose attempts up to this one have begun. */

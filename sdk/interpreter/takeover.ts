@@ -8,7 +8,7 @@ import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { CaseOut, ResultOut, SelectOut } from "../../protocol/responses.js";
 import { unpackRetries } from "../../runs/format/failed-steps.js";
 import { isInboxOf, ownerOf } from "../../protocol/names.js";
-import { letterOf, type RunningData } from "../../runs/format/run.js";
+import { storedSignalOf, type RunningData } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
 
 /** Open selects of the code of an earlier version, by ID. */
@@ -151,7 +151,7 @@ function isLateFor({ Choice, Cases }: SelectBody, event: ResultOut): boolean {
 /** When the signal in this result was sent. Undefined for other results. */
 export function sentAtOf({ Chan, Data, At }: ResultOut): number | undefined {
   const chan = String(Chan);
-  const { t } = letterOf(Data);
+  const { t } = storedSignalOf(Data);
   // The clock of the sender may be ahead of the log.
   return typeof t === "number" && isInboxOf(ownerOf(chan) ?? "", chan) ? Math.min(t, At) : undefined;
 }

@@ -32,7 +32,7 @@ const valueLengthMax = 512;
  * @param holds whether a value counts that the branch with this path has received
  */
 export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch: string) => boolean): void {
-  if (run.isReplay || isBuiltIn(run.origin.process)) return;
+  if (run.isReplay || isBuiltIn(run.origin.workflow)) return;
   for (const open of stopped) {
     const receive = isWorkOn(open) ? receiveBefore(run, open.op, holds) : undefined;
     // A branch that is stopped in the turn of its receive has caused that itself.
@@ -70,7 +70,7 @@ function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["us
 export function watchVars(run: Run, entry: JournalEntry): void {
   const { given, varChanges } = run;
   const { before } = varChanges;
-  const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.process);
+  const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.workflow);
   const text = isWatched || before !== undefined ? textOfVars(run) : undefined;
   if (given && before !== undefined && before !== text) varChanges.selects.add(given.op);
   varChanges.before = isWatched ? text : undefined;
@@ -164,7 +164,7 @@ export function settleUnread(run: Run, op: string, returns: boolean): void {
 function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
   run.journal.replace({ ...receive, returned: true });
   run.takeover.giveBack(value);
-  run.unstored.hasOther = true;
+  run.unstored.mustCommit = true;
   excludeOlderWorkers(run);
 }
 
@@ -174,7 +174,7 @@ function keepUnfinished(run: Run, value: ResultOut): void {
   if (isKnown || !isInboxOf(run.origin.id, String(value.Chan))) return;
   const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
   run.unfinished = [...run.unfinished, isSmall ? value : { ...value, Data: null }].slice(-unfinishedMax);
-  run.unstored.hasOther = true;
+  run.unstored.mustCommit = true;
   excludeOlderWorkers(run);
 }
 

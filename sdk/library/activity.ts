@@ -11,7 +11,7 @@ import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.
 import { Failure } from "../values/errors.js";
 import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
-import { checkProcessName, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { applyToInput, checkInput, checkResult } from "../workflow/accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
@@ -110,7 +110,7 @@ export function activity<Input = null, Output = void>(
   name: string,
   options: ActivityOptions<Output, Input> = {},
 ): Activity<Input, Output> {
-  checkProcessName(queue);
+  checkWorkflowName(queue);
   const limits = storedLimits(options);
   const { within = Infinity, priority } = options;
   const limit = limitMs(within) < Infinity && { within };

@@ -13,7 +13,7 @@ import { intercept } from "../values/intercept.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { unknownHandlerText } from "../../runs/format/pauses.js";
 import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
-import { checkProcessName, processId, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, runIdOf, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
@@ -104,7 +104,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   settings: ObjectOptions<State>,
   { initial, handlers }: { readonly initial: (key: string) => State; readonly handlers: H },
 ): ObjectDefinition<H> {
-  checkProcessName(name);
+  checkWorkflowName(name);
   const { version: given, migrate, requireCodec = false } = settings;
   const warnings = warningsAbout(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
   const hasKeysOfId = settings.idempotencyKeys === "id";
@@ -136,7 +136,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   const send: Recipient["send"] = (id, data) => {
     const { key, handler, input } = inputOf(data) as Message;
     const { seed, callers = [], raw } = data;
-    const object = processId(name, key);
+    const object = runIdOf(name, key);
     const begun = { op: startSelect, is: startSelect, at: 0, case: 0 };
     const journal = [begun, { op: "1", is: labelOf({ kind: "spawn", name }), did: true as const }];
     const reply = promiseId(id, seed, "2");
@@ -156,7 +156,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     workflows,
     processes: workflows,
     of: (key) => {
-      const id = processId(name, key);
+      const id = runIdOf(name, key);
       const refs = Object.entries(handlers).map(([handler, { accepts }]) => {
         const wrap = (input: Json): Json => ({ key, handler, input });
         const prefix = [key, handler, ""].map((part) => part.replace(/[%/]/g, encodeURIComponent)).join("/");

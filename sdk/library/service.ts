@@ -4,7 +4,7 @@
  * Each handler is a process called `service.handler`, so it is durable and can be started, called, delayed and
  * deduplicated.
  */
-import { checkProcessName } from "../values/reference.js";
+import { checkWorkflowName } from "../values/reference.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.js";
 import type { ProcessContext } from "../workflow/context.js";
 import { process, type ProcessDefinition, type ProcessOptions } from "../workflow/definition.js";
@@ -39,7 +39,7 @@ export function service<H extends { readonly [name: string]: ServiceHandler }>(
   options: Pick<ProcessOptions<null>, "version" | "keep">,
   handlers: H,
 ): ServiceDefinition<H> {
-  checkProcessName(name);
+  checkWorkflowName(name);
   const made = Object.entries(handlers).map(([handler, run]) => {
     const own = wrapping([run], (p: ProcessContext, input: never) => Promise.resolve(run(p, input)));
     const definition = process<never, unknown>(`${name}.${handler}`, options, own);

@@ -6,9 +6,9 @@
  */
 import type { ResultOut } from "../../protocol/responses.js";
 import { eventInbox } from "../../protocol/names.js";
-import { letterOf } from "../../runs/format/run.js";
+import { storedSignalOf } from "../../runs/format/run.js";
 import type { StartAndTellOptions } from "../client.js";
-import type { ProcessCalls } from "../client/workflows.js";
+import type { WorkflowCalls } from "../client/workflows.js";
 import type { LoopContext, LoopDone, ProcessContext } from "../workflow/context.js";
 import { process, type ProcessDefinition } from "../workflow/definition.js";
 import type { OwnContext } from "../workflow/instance.js";
@@ -65,7 +65,7 @@ export interface Windows<Event> extends ProcessDefinition<null, void> {
    * Stores an event for the window of `key`. It waits for no worker.
    * @throws SlctError `too_many` if 10,000 events of this key wait for a worker; `too_large`
    */
-  add(client: Pick<ProcessCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
+  add(client: Pick<WorkflowCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
 }
 
 /** The limits of a window. It keeps them, because a replay under those of a later deployment would not fit its journal. */
@@ -297,7 +297,7 @@ async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, fir
 /** As `p.inbox`, and says whether the event came from outside. */
 function eventCase(p: ProcessContext): Case<unknown> {
   const { body, label, read } = p.inbox(eventInbox);
-  const isExternal = ({ Data }: ResultOut) => letterOf(Data).raw === "outside";
+  const isExternal = ({ Data }: ResultOut) => storedSignalOf(Data).raw === "outside";
   return { body, label, read: (result) => Object.assign(read(result), { isExternal: isExternal(result) }) };
 }
 

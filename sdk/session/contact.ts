@@ -37,7 +37,7 @@ export class Contact implements Asker {
     return Infinity;
   }
 
-  answered(_request: RequestId, _call: Call, outcome: Outcome): void {
+  responded(_request: RequestId, _call: Call, outcome: Outcome): void {
     const { nowMs, settings } = this.#core;
     this.#request = undefined;
     if ("error" in outcome) this.refused(outcome.error);

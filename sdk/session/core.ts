@@ -2,12 +2,12 @@
  * What all parts of a session share: the time, the requests under way, the slots, and the effects for the driver.
  */
 import { isSlctError } from "../values/errors.js";
-import type { Experience } from "./worker-history.js";
-import type { Call, Effect, HandOut, Outcome, Report, RequestId, Settings } from "./types.js";
+import type { WorkerHistory } from "./worker-history.js";
+import type { Call, Effect, Delivery, Outcome, Report, RequestId, Settings } from "./types.js";
 
 /** The part of the session that waits for the answer of a request. */
 export interface Asker {
-  answered(request: RequestId, call: Call, outcome: Outcome): void;
+  responded(request: RequestId, call: Call, outcome: Outcome): void;
 }
 
 /**
@@ -18,7 +18,7 @@ const firstLeaseMs = 4000;
 
 export class Core {
   readonly settings: Settings;
-  readonly experience: Experience;
+  readonly experience: WorkerHistory;
   readonly firstLeaseMs: number;
   /** `draining`: it has stopped polling, and still takes what arrives. `closing`: it only lets its runs go. */
   mode: "new" | "serving" | "called" | "draining" | "closing" | "stopped" = "new";
@@ -28,14 +28,14 @@ export class Core {
   clockMs: number | undefined;
   readonly requests = new Map<RequestId, { readonly asker: Asker | undefined; readonly call: Call }>();
   /** The hand-outs that use a slot, and those whose put-back waits for the next result. */
-  readonly running = new Set<HandOut>();
-  readonly lingering = new Set<HandOut>();
+  readonly running = new Set<Delivery>();
+  readonly lingering = new Set<Delivery>();
   effects: Effect[] = [];
   #count = 0;
 
-  constructor(settings: Settings, experience: Experience) {
+  constructor(settings: Settings, history: WorkerHistory) {
     this.settings = settings;
-    this.experience = experience;
+    this.experience = history;
     this.firstLeaseMs = Math.min(settings.leaseMs, firstLeaseMs);
   }
 

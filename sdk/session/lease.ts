@@ -33,11 +33,11 @@ import { wellFormed } from "../values/excerpt.js";
 import type { Asker, Core } from "./core.js";
 import type {
   Call,
-  HandOut,
+  Delivery,
   Once,
   Outcome,
   Patch,
-  Remains,
+  Unsaved,
   Report,
   RequestId,
   RunEffect,
@@ -84,7 +84,7 @@ type Renewal =
 /** The session, as a hand-out sees it. */
 export interface Holdings {
   /** No later hand-out of the same run has arrived. */
-  isCurrent(held: Held): boolean;
+  isCurrent(lease: Lease): boolean;
   /** A hand-out that has come with the answer to a put-back or to a request for a lock. */
   arrive(state: StateOut, by: "store" | "lock"): void;
 }
@@ -104,8 +104,8 @@ export const leavingMsMax = 2000;
 /** `PausedReason` has at most 1,024 characters. */
 const reasonLengthMax = 1000;
 
-export class Held implements Asker {
-  readonly handOut: HandOut;
+export class Lease implements Asker {
+  readonly delivery: Delivery;
   readonly id: string;
   /** How often the run was handed out since it was last put back. */
   readonly attempt: number;
@@ -144,7 +144,7 @@ export class Held implements Asker {
   constructor(core: Core, holdings: Holdings, state: StateOut) {
     this.#core = core;
     this.#holdings = holdings;
-    this.handOut = core.next();
+    this.delivery = core.next();
     this.id = state.ID;
     this.attempt = state.Attempt ?? 1;
     this.arrivedMs = core.nowMs;
@@ -153,7 +153,7 @@ export class Held implements Asker {
     this.#index = state.Results.at(-1)?.Index ?? 0;
     this.#lock = state.Lock ?? "";
     this.#version = this.#storedVersion = state.Version;
-    this.#endsAtMs = this.#endOfHandOut(state);
+    this.#endsAtMs = this.#endOfDelivery(state);
     this.#data = state.Data;
     this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
     this.#delivered = new Set(state.Results.map(({ Select }) => Select));
@@ -191,14 +191,14 @@ export class Held implements Asker {
 
   step(event: RunEvent): void {
     const { phase } = this;
-    const { nowMs, experience } = this.#core;
+    const { nowMs, experience: history } = this.#core;
     switch (event.kind) {
       case "due":
         return void (phase.is === "working" && this.#enter({ is: "starting", steps: event.steps }));
       case "stepEnded": {
         const step = this.#steps.get(event.op);
         this.#steps.delete(event.op);
-        return step && experience.stepEnded(step.name, nowMs - step.begunMs);
+        return step && history.stepEnded(step.name, nowMs - step.begunMs);
       }
       case "heartbeat":
         this.#details = { ...this.#details, [event.op]: event.details };
@@ -236,13 +236,13 @@ export class Held implements Asker {
   /** Whether the lease lasts long enough for what waits for it. */
   #isSafe(): boolean {
     const { phase } = this;
-    const { nowMs, settings, experience } = this.#core;
+    const { nowMs, settings, experience: history } = this.#core;
     if ((phase.is !== "opening" && phase.is !== "starting") || this.#renewal?.is === "relocking") return false;
     if (this.#needsRecord) return false;
     if (this.#endsAtMs - nowMs >= settings.leaseMs * freshPart) return true;
     // The last lease may have ended because the code itself blocks its program for longer.
     const isQuick =
-      phase.is === "opening" ? this.attempt === 1 : phase.steps.every(({ name }) => experience.isQuick(name));
+      phase.is === "opening" ? this.attempt === 1 : phase.steps.every(({ name }) => history.isQuick(name));
     return isQuick && nowMs < this.#endsAtMs;
   }
 
@@ -260,21 +260,21 @@ export class Held implements Asker {
     this.#enter({ is: "working" });
   }
 
-  answered(request: RequestId, call: Call, outcome: Outcome): void {
+  responded(request: RequestId, call: Call, outcome: Outcome): void {
     const { phase } = this;
     if (call.kind === "watch") {
-      if ("answer" in outcome && isTerminated(outcome.answer as StateOut)) return this.abort(terminated);
+      if ("response" in outcome && isTerminated(outcome.response as StateOut)) return this.abort(terminated);
       const { isLooking } = this.#watch;
-      const results = this.#watch.answered(call, outcome);
+      const results = this.#watch.responded(call, outcome);
       if (results.length > 0) this.#tell({ kind: "results", results });
       if (isLooking) this.#tell({ kind: "looked" });
       if ("error" in outcome && isSlctError(outcome.error, "not_found")) this.abort(outcome.error);
-    } else if (phase.is === "noting" && request === phase.request) this.#noted(phase.leaving, "answer" in outcome);
+    } else if (phase.is === "noting" && request === phase.request) this.#noted(phase.leaving, "response" in outcome);
     else if (call.kind === "extend") this.#extended(outcome);
     else if (call.kind === "lock") this.#relocked(request, outcome);
     else if ("store" in phase) this.#stored(phase.store, call, outcome);
-    else if (phase.is === "rescuing") this.#note({ ...phase.leaving, isRecorded: "answer" in outcome });
-    else if (phase.is === "pausing") this.#return(phase.leaving, "answer" in outcome);
+    else if (phase.is === "rescuing") this.#note({ ...phase.leaving, isRecorded: "response" in outcome });
+    else if (phase.is === "pausing") this.#return(phase.leaving, "response" in outcome);
     else this.#enter({ is: "gone" });
   }
 
@@ -321,14 +321,14 @@ export class Held implements Asker {
 
   #stored(store: Store, call: Call, outcome: Outcome): void {
     store.request = undefined;
-    if ("answer" in outcome) {
-      const answer = outcome.answer as PutAnswerOut | StateOut;
+    if ("response" in outcome) {
+      const response = outcome.response as PutAnswerOut | StateOut;
       this.#tell({ kind: "stored" });
-      if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
+      if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in response ? response : undefined });
       this.#data = store.patch.Data ?? this.#data;
-      this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));
-      this.#storedVersion = answer.Version;
-      this.#watch.checkpointed(answer.Version);
+      this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(response));
+      this.#storedVersion = response.Version;
+      this.#watch.checkpointed(response.Version);
       return this.#enter({ is: "working" });
     }
     const { error } = outcome;
@@ -392,7 +392,7 @@ export class Held implements Asker {
     if (this.#renewal?.is !== "extending") return;
     const { sentMs, phase } = this.#renewal;
     this.#renewal = undefined;
-    if ("answer" in outcome) {
+    if ("response" in outcome) {
       this.#endsAtMs = sentMs + settings.leaseMs;
       // An extension that was sent before the steps were due does not name them.
       const isNamed = phase === this.phase || !this.#needsRecord;
@@ -419,7 +419,7 @@ export class Held implements Asker {
   }
 
   #relocked(request: RequestId, outcome: Outcome): void {
-    if ("answer" in outcome) this.#holdings.arrive(outcome.answer as StateOut, "lock");
+    if ("response" in outcome) this.#holdings.arrive(outcome.response as StateOut, "lock");
     const renewal = this.#renewal;
     if (renewal?.is !== "relocking" || renewal.request !== request) return;
     this.#renewal = undefined;
@@ -440,13 +440,13 @@ export class Held implements Asker {
     const isSeen = Results.every(({ Select }) => this.#delivered.has(Select));
     if (isExpired && isSeen && JSON.stringify(Data) === JSON.stringify(this.#data)) {
       this.#endRenewal();
-      [this.#lock, this.#version, this.#endsAtMs, this.#retryAtMs] = [Lock, Version, this.#endOfHandOut(state), 0];
+      [this.#lock, this.#version, this.#endsAtMs, this.#retryAtMs] = [Lock, Version, this.#endOfDelivery(state), 0];
       return "adopted";
     }
     // A put-back may be the cause of the later hand-out. Its answer will tell.
-    const isPutBack = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
+    const isCommit = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
     // After each wait a run meets its earlier hand-out, which has nothing to abort. An error with its stack is slow to make.
-    if (isPutBack || this.phase.is === "gone") return "later";
+    if (isCommit || this.phase.is === "gone") return "later";
     this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
     return "later";
   }
@@ -458,7 +458,7 @@ export class Held implements Asker {
   }
 
   /** A clock that is ahead of the service makes every hand-out seem old, which costs a request at most. */
-  #endOfHandOut(state: StateOut): number {
+  #endOfDelivery(state: StateOut): number {
     const { nowMs, clockMs = 0 } = this.#core;
     const ageMs = Math.max(0, clockMs - state.UpdatedAt);
     return ageMs > lateMs ? nowMs : nowMs - ageMs + this.#leftMs(state);
@@ -484,7 +484,7 @@ export class Held implements Asker {
     this.#tell({ kind: "abort", error });
   }
 
-  #leave(error: unknown, { rescue, commit }: Remains): void {
+  #leave(error: unknown, { rescue, commit }: Unsaved): void {
     const core = this.#core;
     if (isSlctError(error, "lock_error", "not_found")) {
       // At a stop, a put-back whose wait was ended may be with another worker already.
@@ -546,23 +546,23 @@ export class Held implements Asker {
 
   #enter(phase: Phase): void {
     const { running, lingering } = this.#core;
-    const { handOut } = this;
+    const { delivery } = this;
     this.phase = phase;
-    if (phase.is === "lingering" || phase.is === "gone") running.delete(handOut);
-    else if (phase.is !== "releasing") running.add(handOut);
-    if (phase.is === "lingering") lingering.add(handOut);
-    else lingering.delete(handOut);
+    if (phase.is === "lingering" || phase.is === "gone") running.delete(delivery);
+    else if (phase.is !== "releasing") running.add(delivery);
+    if (phase.is === "lingering") lingering.add(delivery);
+    else lingering.delete(delivery);
     if (this.#isHolding) return;
     this.#endRenewal();
     this.#watch.cancel();
   }
 
   #tell(effect: RunEffect): void {
-    this.#core.effects.push({ kind: "run", handOut: this.handOut, effect });
+    this.#core.effects.push({ kind: "run", delivery: this.delivery, effect });
   }
 
   #report(how: Extract<Report, { kind: "left" }>["how"], error: unknown): void {
-    this.#core.report({ kind: "left", how, id: this.id, handOut: this.handOut, error });
+    this.#core.report({ kind: "left", how, id: this.id, delivery: this.delivery, error });
   }
 }
 

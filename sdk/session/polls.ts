@@ -62,7 +62,7 @@ export class Polls {
     const poll: Poll = {
       ...{ name, wanted: 1, hasFound: false, isBusy: false, slots: 0, request: undefined },
       ...{ mayWait: true, mayHaveStrays: false, notBeforeMs: 0 },
-      answered: (_, call, outcome) => this.#answered(poll, call, outcome),
+      responded: (_, call, outcome) => this.#responded(poll, call, outcome),
     };
     this.#all.push(poll);
     this.#idle.add(poll);
@@ -103,10 +103,10 @@ export class Polls {
     for (const poll of this.#all) if (poll.request === request && poll.slots > 0) poll.mayHaveStrays = true;
   }
 
-  #answered(poll: Poll, call: Call, outcome: Outcome): void {
+  #responded(poll: Poll, call: Call, outcome: Outcome): void {
     poll.request = undefined;
     if (call.kind === "poll") this.#polled(poll, call, outcome);
-    else if ("answer" in outcome) this.#listed(poll, outcome.answer as LeasesOut);
+    else if ("response" in outcome) this.#listed(poll, outcome.response as LeasesOut);
     // Without an answer the service is away, or of a release without this list.
     if (poll.mayHaveStrays && !this.#core.isStopping) this.#list(poll, undefined);
     if (poll.request === undefined) this.#idle.add(poll);
@@ -114,7 +114,7 @@ export class Polls {
 
   #polled(poll: Poll, call: Extract<Call, { kind: "poll" }>, outcome: Outcome): void {
     const core = this.#core;
-    const states = "answer" in outcome ? (outcome.answer as readonly StateOut[]) : [];
+    const states = "response" in outcome ? (outcome.response as readonly StateOut[]) : [];
     const slots = poll.slots + this.freeSlots;
     this.#reserved -= poll.slots;
     poll.slots = 0;

@@ -9,10 +9,10 @@
 import type { StateOut } from "../../protocol/responses.js";
 import { Contact } from "./contact.js";
 import { Core, type Asker } from "./core.js";
-import type { Experience } from "./worker-history.js";
-import { Held, pauseCall, stopping, type Holdings } from "./lease.js";
+import type { WorkerHistory } from "./worker-history.js";
+import { Lease, pauseCall, stopping, type Holdings } from "./lease.js";
 import { Polls, type Arrivals } from "./polls.js";
-import type { Effect, Event, HandOut, Settings } from "./types.js";
+import type { Effect, Event, Delivery, Settings } from "./types.js";
 
 /** A run may be lost as often without being suspected: by chance, or with its node. */
 const innocentAttempts = 2;
@@ -25,19 +25,19 @@ export class Session implements Holdings, Arrivals {
   readonly #core: Core;
   readonly #contact: Contact;
   readonly #polls: Polls;
-  readonly #held = new Map<HandOut, Held>();
+  readonly #held = new Map<Delivery, Lease>();
   /** The latest hand-out of each run. An earlier one stays in `#held` only until it has left. */
-  readonly #current = new Map<string, Held>();
+  readonly #current = new Map<string, Lease>();
   /** Those that wait for a slot. They go before polls. */
-  readonly #queued = new Set<Held>();
-  readonly #touched = new Set<Held>();
+  readonly #queued = new Set<Lease>();
+  readonly #touched = new Set<Lease>();
   #stoppedMs = Infinity;
   /** When the grace of the stop ends. */
   #overMs = Infinity;
   #wakeMs = Infinity;
 
-  constructor(settings: Settings, experience: Experience) {
-    this.#core = new Core(settings, experience);
+  constructor(settings: Settings, history: WorkerHistory) {
+    this.#core = new Core(settings, history);
     this.#contact = new Contact(this.#core);
     this.#polls = new Polls(this.#core, this.#contact, this);
   }
@@ -83,25 +83,25 @@ export class Session implements Holdings, Arrivals {
       case "answered": {
         const open = core.requests.get(event.request);
         core.requests.delete(event.request);
-        open?.asker?.answered(event.request, open.call, event.outcome);
-        return open?.asker instanceof Held ? this.#touch([open.asker]) : undefined;
+        open?.asker?.responded(event.request, open.call, event.outcome);
+        return open?.asker instanceof Lease ? this.#touch([open.asker]) : undefined;
       }
       case "unanswered": {
         const asker = core.requests.get(event.request)?.asker;
-        return (asker instanceof Held ? asker : this.#polls).unanswered(event.request);
+        return (asker instanceof Lease ? asker : this.#polls).unanswered(event.request);
       }
       case "unreachable":
         return core.requests.get(event.request)?.call.kind === "poll" ? this.#contact.doubt() : undefined;
       case "run": {
-        const held = this.#held.get(event.handOut);
-        held?.step(event.event);
-        return held && this.#touch([held]);
+        const lease = this.#held.get(event.delivery);
+        lease?.step(event.event);
+        return lease && this.#touch([lease]);
       }
       case "broken": {
         const { id, error } = event;
-        const answered: Asker["answered"] = (_request, _call, outcome) =>
-          "answer" in outcome && core.report({ kind: "left", how: "paused", id, error });
-        return void core.send({ answered }, pauseCall(id, error));
+        const responded: Asker["responded"] = (_request, _call, outcome) =>
+          "response" in outcome && core.report({ kind: "left", how: "paused", id, error });
+        return void core.send({ responded }, pauseCall(id, error));
       }
     }
   }
@@ -110,54 +110,54 @@ export class Session implements Holdings, Arrivals {
     const before = this.#current.get(state.ID);
     if (before) this.#touch([before]);
     if (before && before.meet(state) !== "later") return;
-    const held = new Held(this.#core, this, state);
-    this.#held.set(held.handOut, held);
-    this.#current.set(held.id, held);
-    this.#touch([held]);
-    if (by === "store" && !this.#core.isStopping) this.#queued.add(held);
-    else if (by !== "poll") held.decline();
-    else if (this.#isSuspect(held)) held.decline(true);
-    else held.open();
+    const lease = new Lease(this.#core, this, state);
+    this.#held.set(lease.delivery, lease);
+    this.#current.set(lease.id, lease);
+    this.#touch([lease]);
+    if (by === "store" && !this.#core.isStopping) this.#queued.add(lease);
+    else if (by !== "poll") lease.decline();
+    else if (this.#isSuspect(lease)) lease.decline(true);
+    else lease.open();
   }
 
   holds(id: string): boolean {
     return this.#current.has(id);
   }
 
-  isCurrent(held: Held): boolean {
-    return this.#current.get(held.id) === held;
+  isCurrent(lease: Lease): boolean {
+    return this.#current.get(lease.id) === lease;
   }
 
   /**
    * When a worker dies, each run that it held loses an attempt, and any of them may be the cause. The more often a run was
    * lost, the fewer of its kind run together. In the end the cause runs alone, and costs no other run its attempts.
    */
-  #isSuspect(next: Held): boolean {
+  #isSuspect(next: Lease): boolean {
     const { nowMs, running, settings } = this.#core;
-    const isSuspect = ({ attempt, arrivedMs }: Held) => attempt > innocentAttempts && nowMs - arrivedMs < suspectMs;
+    const isSuspect = ({ attempt, arrivedMs }: Lease) => attempt > innocentAttempts && nowMs - arrivedMs < suspectMs;
     if (!isSuspect(next)) return false;
-    const others = [...this.#held.values()].filter((held) => running.has(held.handOut) && isSuspect(held));
+    const others = [...this.#held.values()].filter((lease) => running.has(lease.delivery) && isSuspect(lease));
     const most = Math.max(next.attempt, ...others.map(({ attempt }) => attempt));
     return others.length >= Math.max(1, settings.concurrency * suspectsPart ** (most - innocentAttempts));
   }
 
-  #touch(some: Iterable<Held>): void {
-    for (const held of some) this.#touched.add(held);
+  #touch(some: Iterable<Lease>): void {
+    for (const lease of some) this.#touched.add(lease);
   }
 
   /** @param isAwake the timer has fired, and all parts are touched */
   #advance(isAwake: boolean): void {
     const core = this.#core;
     let dueMs = this.#advanceStop();
-    for (const held of this.#queued) {
-      if (held.phase.is === "queued" && (this.#polls.freeSlots === 0 || core.isStopping)) break;
-      this.#queued.delete(held);
-      held.open();
-      this.#touched.add(held);
+    for (const lease of this.#queued) {
+      if (lease.phase.is === "queued" && (this.#polls.freeSlots === 0 || core.isStopping)) break;
+      this.#queued.delete(lease);
+      lease.open();
+      this.#touched.add(lease);
     }
-    for (const held of this.#touched) {
-      dueMs = Math.min(dueMs, held.advance());
-      if (held.phase.is === "gone") this.#forget(held);
+    for (const lease of this.#touched) {
+      dueMs = Math.min(dueMs, lease.advance());
+      if (lease.phase.is === "gone") this.#forget(lease);
     }
     this.#touched.clear();
     dueMs = Math.min(dueMs, this.#polls.advance(), this.#contact.advance());
@@ -179,18 +179,18 @@ export class Session implements Holdings, Arrivals {
     if (core.mode === "draining") {
       core.mode = "closing";
       this.#polls.close();
-      for (const held of this.#held.values()) held.stopLingering();
+      for (const lease of this.#held.values()) lease.stopLingering();
       this.#touch(this.#held.values());
     }
     if (core.nowMs < overMs) return overMs;
-    for (const held of this.#held.values()) held.abort(stopping);
+    for (const lease of this.#held.values()) lease.abort(stopping);
     this.#touch(this.#held.values());
     return Infinity;
   }
 
-  #forget(held: Held): void {
-    const { handOut } = held;
-    if (this.isCurrent(held)) this.#current.delete(held.id);
-    if (this.#held.delete(handOut)) this.#core.effects.push({ kind: "run", handOut, effect: { kind: "forget" } });
+  #forget(lease: Lease): void {
+    const { delivery } = lease;
+    if (this.isCurrent(lease)) this.#current.delete(lease.id);
+    if (this.#held.delete(delivery)) this.#core.effects.push({ kind: "run", delivery, effect: { kind: "forget" } });
   }
 }

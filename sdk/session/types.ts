@@ -7,7 +7,7 @@ import type { LeaseStep } from "../../runs/format/run.js";
 
 export type RequestId = number;
 /** Each time that a run is handed to this worker, it gets a new number. */
-export type HandOut = number;
+export type Delivery = number;
 /** A change of a state: the body of a PATCH without the lock. */
 export type Patch = Omit<PatchBody, "Lock" | "Hold">;
 
@@ -44,9 +44,9 @@ export type RunEvent =
   /** The answer is `stored` or `refused`. `next`: the next result of a put-back comes `late`, or `never`. */
   | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "never" }
   | { readonly kind: "closed" }
-  | ({ readonly kind: "threw"; readonly error: unknown } & Remains);
+  | ({ readonly kind: "threw"; readonly error: unknown } & Unsaved);
 
-export interface Remains {
+export interface Unsaved {
   /** Records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
   readonly rescue?: Patch | null | undefined;
   /** Identifies the commit, if the error is a refusal of it that may pass. */
@@ -63,7 +63,7 @@ export interface Step {
   readonly needsRecord?: boolean;
 }
 
-export type Outcome = { readonly answer: unknown } | { readonly error: unknown };
+export type Outcome = { readonly response: unknown } | { readonly error: unknown };
 
 export type Event =
   | { readonly kind: "start" | "time" }
@@ -76,7 +76,7 @@ export type Event =
   | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }
   /** The request goes on, but an attempt of it may have been applied without an answer, or all nodes have failed. */
   | { readonly kind: "unanswered" | "unreachable"; readonly request: RequestId }
-  | { readonly kind: "run"; readonly handOut: HandOut; readonly event: RunEvent }
+  | { readonly kind: "run"; readonly delivery: Delivery; readonly event: RunEvent }
   /** The code of a run that is put back went on by itself. */
   | { readonly kind: "broken"; readonly id: string; readonly error: unknown };
 
@@ -126,7 +126,7 @@ export type Effect =
   | { readonly kind: "request"; readonly request: RequestId; readonly call: Call }
   /** No answer is expected for it. */
   | { readonly kind: "cancel"; readonly request: RequestId }
-  | { readonly kind: "run"; readonly handOut: HandOut; readonly effect: RunEffect }
+  | { readonly kind: "run"; readonly delivery: Delivery; readonly effect: RunEffect }
   /** Replaces the timer. Infinity: there is none. */
   | { readonly kind: "wake"; readonly afterMs: number }
   | { readonly kind: "report"; readonly report: Report }
@@ -140,6 +140,6 @@ export type Report =
       readonly kind: "left";
       readonly how: "paused" | "returned" | "lost" | "terminated";
       readonly id: string;
-      readonly handOut?: HandOut;
+      readonly delivery?: Delivery;
       readonly error: unknown;
     };

@@ -62,14 +62,14 @@ export class Watch {
   }
 
   /** After an error the steps go on without news, as long as the lease can be extended. @returns the new results */
-  answered(call: Extract<Call, { kind: "watch" }>, outcome: Outcome): readonly ResultOut[] {
+  responded(call: Extract<Call, { kind: "watch" }>, outcome: Outcome): readonly ResultOut[] {
     const core = this.#core;
     const wasLooking = this.#isLooking;
     this.#isLooking = false;
     this.#request = undefined;
     this.#notBeforeMs = core.nowMs + core.settings.newsAfterMs;
     if (core.isWaitRefused(call, outcome) || "error" in outcome) return [];
-    const { Results, Version: after } = outcome.answer as StateOut;
+    const { Results, Version: after } = outcome.response as StateOut;
     const news = Results.filter(({ Select }) => !this.#told.has(Select));
     this.told(news.map(({ Select }) => Select));
     if (news.length === 0 && call.after === undefined && !wasLooking)

@@ -25,7 +25,7 @@ interface Code {
   readonly version: string;
 }
 
-export class Experience {
+export class WorkerHistory {
   readonly #quick = new Set<string>();
   /** How often each run was released since its last result, with the log index of that result. */
   readonly #releases = new Map<string, { readonly index: number; readonly count: number }>();

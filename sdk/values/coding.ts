@@ -4,7 +4,7 @@
  */
 import type { Json, ResultOut } from "../../protocol/responses.js";
 import { isEncodedValue } from "../../protocol/encoded-values.js";
-import { forNewWorkers, isProcessData, workflowOf } from "../../runs/format/format.js";
+import { forNewWorkers, isRunData, workflowOf } from "../../runs/format/format.js";
 import { isHistoryLink, type HistoryLink } from "../../runs/format/history.js";
 import {
   inlineBytesMax,
@@ -61,7 +61,7 @@ export async function write(coding: Coding, stored: object): Promise<object> {
 export async function writeShared(coding: Coding, stored: object): Promise<object> {
   const codec = codecForAll(coding.codecs);
   if (codec === undefined) return write(coding, stored);
-  if (isProcessData(stored) && isOfScheduler(workflowOf(stored)))
+  if (isRunData(stored) && isOfScheduler(workflowOf(stored)))
     return forNewWorkers(await encodeMessage(codec, stored, true));
   return forNewWorkers(await encodeMessage(codec, await withReferences(coding, stored, replacedInRun, codec)));
 }

@@ -17,7 +17,7 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import { isHistoryLink } from "../../runs/format/history.js";
 import { isReference } from "../../protocol/large-values.js";
-import { carriesMessages, isAnswerChannel, scheduleName } from "../../protocol/names.js";
+import { carriesMessages, isReplyChannel, scheduleName } from "../../protocol/names.js";
 import { isEnvelope, type Envelope, type WrittenError } from "../../runs/format/run.js";
 import { errorOut } from "../../runs/views/summary.js";
 import { toBase64 } from "./bytes.js";
@@ -46,7 +46,7 @@ export async function encodeSent<T>(codecs: Codecs, chan: unknown, sent: T): Pro
 
 /** Whether it is a signal, a request, an answer, a result, or a message to an object. Nodes and hosts read their other fields. */
 export function isOwnMessage(chan: unknown, sent: unknown): boolean {
-  const isOwnChannel = carriesMessages(chan) || isAnswerChannel(chan) || resultOwner(String(chan)) !== undefined;
+  const isOwnChannel = carriesMessages(chan) || isReplyChannel(chan) || resultOwner(String(chan)) !== undefined;
   return isOwnChannel && isRecord(sent) && ("value" in sent || "error" in sent || "handler" in sent);
 }
 

@@ -58,7 +58,7 @@ export function isSlctError(error: unknown, ...codes: readonly SlctErrorCode[]):
 }
 
 /** For `catch`: gives undefined for errors with these codes, and throws the others. */
-export function unless(...codes: readonly SlctErrorCode[]): (error: unknown) => undefined {
+export function ignoring(...codes: readonly SlctErrorCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!isSlctError(error, ...codes)) throw error;
   };

@@ -4,7 +4,7 @@
 import type { Json } from "../../protocol/responses.js";
 import type { StandardSchema } from "./channel.js";
 import type { Duration } from "./duration.js";
-import { idBytesMax, isProcessName, runId } from "../../protocol/names.js";
+import { idBytesMax, isWorkflowName, runId } from "../../protocol/names.js";
 import { SlctError } from "./errors.js";
 
 /** Identifies a process to those who start or call it. `Input` and `Output` exist only as types. */
@@ -32,8 +32,8 @@ export interface ProcessRef<Input, Output> {
 }
 
 /** With a `prefix`, as messages have, a long key is replaced by its fingerprint. @throws SlctError `bad_id` */
-export function processId(name: string, key: string, prefix = ""): string {
-  checkProcessName(name);
+export function runIdOf(name: string, key: string, prefix = ""): string {
+  checkWorkflowName(name);
   const id = runId(name, key, prefix);
   if (id !== undefined) return id;
   const given = JSON.stringify(`${name}/${prefix}${key}`);
@@ -41,6 +41,6 @@ export function processId(name: string, key: string, prefix = ""): string {
 }
 
 /** @throws SlctError `bad_id` */
-export function checkProcessName(name: string): void {
-  if (!isProcessName(name)) throw new SlctError("bad_id", `not a name of a workflow: ${JSON.stringify(name)}`);
+export function checkWorkflowName(name: string): void {
+  if (!isWorkflowName(name)) throw new SlctError("bad_id", `not a name of a workflow: ${JSON.stringify(name)}`);
 }

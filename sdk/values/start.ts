@@ -104,8 +104,8 @@ interface Limited {
  * await client.start(external(greet), { first_name: "Ada" });
  * ```
  */
-export function external<Output>(process: ProcessRef<never, Output>): ProcessRef<unknown, Output> {
-  return { ...(process as ProcessRef<unknown, Output>), isExternal: true };
+export function external<Output>(workflow: ProcessRef<never, Output>): ProcessRef<unknown, Output> {
+  return { ...(workflow as ProcessRef<unknown, Output>), isExternal: true };
 }
 
 /** A workflow that is known by its name: the first worker takes its newest version, and applies its schema. */

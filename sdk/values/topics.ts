@@ -15,8 +15,8 @@ export function topicName(topic: Topic<never, unknown>): string {
 }
 
 /** The cases that send a message. `ended` is the first, so that a process that has ended gets none. */
-export function delivery(id: string, chan: string, letter: object) {
-  return { ended: recv(resultChannel(id)), sent: send(chan, letter) };
+export function delivery(id: string, chan: string, storedSignal: object) {
+  return { ended: recv(resultChannel(id)), sent: send(chan, storedSignal) };
 }
 
 /** @param closedWith the value of the result channel of the run */

@@ -43,7 +43,7 @@ import {
   takeAborted,
 } from "../interpreter/for-worker.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
-import { isProcessData, workflowOf } from "../../runs/format/format.js";
+import { isRunData, workflowOf } from "../../runs/format/format.js";
 import type { Admitted } from "../../runs/rules/take-limits.js";
 import { prefixOf } from "../../protocol/names.js";
 import { returnedIn, type StoredData } from "../../runs/format/run.js";
@@ -60,7 +60,7 @@ import { dropWayOut, endIfInterrupted, isBreak, storedWreck } from "./broken.js"
 import { pauseIfExhausted } from "./exhaustion.js";
 import { spareForeignChildren } from "./foreign-children.js";
 import { withDecodedDetails } from "./heartbeats.js";
-import type { Arrival, Holder } from "./lease-handle.js";
+import type { Arrival, LeaseHandle } from "./lease-handle.js";
 import { shortened } from "../../runs/format/shorten.js";
 import { stopping } from "../session/lease.js";
 import { firstLineOf } from "../session/returns.js";
@@ -78,24 +78,23 @@ import { hasJournals } from "./journals.js";
 /**
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
-export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
-  const skewMs = skewOf({ handedOutMs: state.UpdatedAt, ownMs: runtime.clock.now() });
-  const data = (await read(runtime.codingFor(holder), state.Data)) as unknown;
-  if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
+export async function activate(state: StateOut, lease: LeaseHandle, runtime: Runtime): Promise<void> {
+  const skewMs = skewOf({ deliveredMs: state.UpdatedAt, ownMs: runtime.clock.now() });
+  const data = (await read(runtime.codingFor(lease), state.Data)) as unknown;
+  if (!isRunData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
   if (!state.ID.startsWith(prefixOf(workflowOf(data))))
     throw new SlctError(
       "bad_id",
       `state ${state.ID} names the workflow ${workflowOf(data)}, but its ID is that of another`,
     );
-  holder.subject = subjectOf(state.ID, data.version);
-  if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
+  lease.subject = subjectOf(state.ID, data.version);
+  if ("result" in data) return lease.store(await endedAgain(state, data, lease, runtime));
   const readable = await withDecodedDetails(runtime.codecs, state);
-  const activation = await prepare(readable, data, holder, runtime).catch(async (error: unknown) => {
+  const activation = await prepare(readable, data, lease, runtime).catch(async (error: unknown) => {
     if (!isBreak(error) && !isRefusedRewind(data, error)) throw error;
-    const broken = { id: state.ID, error, setting: settingOf(state, holder, runtime) };
-    if (!(await endIfInterrupted(broken, await storedWreck(state, data, holder, runtime), holder, runtime)))
-      throw error;
+    const broken = { id: state.ID, error, setting: settingOf(state, lease, runtime) };
+    if (!(await endIfInterrupted(broken, await storedWreck(state, data, lease, runtime), lease, runtime))) throw error;
   });
   await activation?.run(skewMs);
 }
@@ -104,28 +103,27 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
 async function prepare(
   state: StateOut,
   data: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Activation | void> {
-  if (data.gaps) return holder.store(await completeRewind(state, data, holder, runtime));
-  const begun = await admission(state, data, holder, runtime);
+  if (data.gaps) return lease.store(await completeRewind(state, data, lease, runtime));
+  const begun = await admission(state, data, lease, runtime);
   if (begun === undefined) return;
-  const admitted = { ...begun, data: await withKeysOfId(state, begun.data, holder, runtime) };
-  const life = `${restoreOf(holder.client)} ${state.CreatedAt} ${admitted.data.seed}`;
-  const outbox = await openOutbox(state.ID, admitted.data, holder);
-  const runner =
-    runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
-  runtime.shareValues(holder, runner);
+  const admitted = { ...begun, data: await withKeysOfId(state, begun.data, lease, runtime) };
+  const life = `${restoreOf(lease.client)} ${state.CreatedAt} ${admitted.data.seed}`;
+  const outbox = await openOutbox(state.ID, admitted.data, lease);
+  const runner = runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, lease, runtime));
+  runtime.shareValues(lease, runner);
   // A run without a version has got one now.
-  if (data.version === "") holder.subject = subjectOf(state.ID, runner.run.origin.process.version);
-  return new Activation({ outbox, life, ...admitted }, runner, holder, runtime);
+  if (data.version === "") lease.subject = subjectOf(state.ID, runner.run.origin.workflow.version);
+  return new Activation({ outbox, life, ...admitted }, runner, lease, runtime);
 }
 
 /** What a request needs to know of the cluster and of the state. */
-function settingOf(state: StateOut, holder: Holder, { codecs }: Runtime): Setting {
-  const clusterVersion = holder.client?.clusterVersion ?? firstVersion;
+function settingOf(state: StateOut, lease: LeaseHandle, { codecs }: Runtime): Setting {
+  const clusterVersion = lease.client?.clusterVersion ?? firstVersion;
   return {
-    hasTakes: hasTakes(state, holder),
+    hasTakes: hasTakes(state, lease),
     hasDebts: has(clusterVersion, "debts"),
     hasReferences: has(clusterVersion, "references"),
     isEncoded: codecs.length > 0,
@@ -149,7 +147,7 @@ class Activation {
   /** As it was handed out. */
   readonly #data: StoredData;
   readonly #life: string;
-  readonly #holder: Holder;
+  readonly #lease: LeaseHandle;
   readonly #runtime: Runtime;
   readonly #coding: Coding;
   readonly #outbox: Outbox;
@@ -169,7 +167,7 @@ class Activation {
   constructor(
     admitted: Admitted & { readonly outbox: Outbox; readonly life: string },
     runner: Runner,
-    holder: Holder,
+    lease: LeaseHandle,
     runtime: Runtime,
   ) {
     this.#state = admitted.state;
@@ -177,12 +175,12 @@ class Activation {
     this.#life = admitted.life;
     this.#labels = admitted.state.Labels;
     this.#outbox = admitted.outbox;
-    this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => holder.wake());
+    this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => lease.wake());
     this.#notices = new Notices(admitted, runtime);
     this.#runner = runner;
-    this.#holder = holder;
+    this.#lease = lease;
     this.#runtime = runtime;
-    this.#coding = runtime.codingFor(holder, true);
+    this.#coding = runtime.codingFor(lease, true);
   }
 
   async run(skewMs: number): Promise<void> {
@@ -192,11 +190,11 @@ class Activation {
     const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
     step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length, skewMs });
     try {
-      const results = await readResults(this.#runtime.codingFor(this.#holder), Results);
-      await this.#runner.deliver(results, { isHandedOut: true, isRepeated: attempt > 1 || why !== undefined, why });
+      const results = await readResults(this.#runtime.codingFor(this.#lease), Results);
+      await this.#runner.deliver(results, { isDelivered: true, isRepeated: attempt > 1 || why !== undefined, why });
       if (mayHaveWayOut(this.#runner.run) && (await this.#dropWayOut())) return;
       for (let hasWorked = false; ;) {
-        this.#holder.throwIfAborted();
+        this.#lease.throwIfAborted();
         for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
           this.#runner = await this.#runner.rewind(rewind);
         this.#abortInterrupted();
@@ -212,7 +210,7 @@ class Activation {
       this.#runner.close();
       if (isSlctError(error, "lock_error", "not_found")) throw error;
       if (isBreak(error) && (await this.#endIfInterrupted(error))) return;
-      this.#holder.remains = { ...this.#holder.remains, rescue: await this.#rescue(error).catch(() => null) };
+      this.#lease.remains = { ...this.#lease.remains, rescue: await this.#rescue(error).catch(() => null) };
       throw this.#withPlace(error);
     } finally {
       this.#abortSteps();
@@ -244,9 +242,9 @@ class Activation {
 
   /** @returns whether the run is put back */
   async #dropWayOut(): Promise<boolean> {
-    const patch = await dropWayOut(this.#state, this.#data, this.#holder, this.#runtime);
+    const patch = await dropWayOut(this.#state, this.#data, this.#lease, this.#runtime);
     if (patch === undefined) return false;
-    await this.#holder.store(patch);
+    await this.#lease.store(patch);
     this.#runner.close();
     return true;
   }
@@ -256,10 +254,10 @@ class Activation {
     const state = this.#state;
     // A run that does not fit a new version stays in its own.
     const wreck = moveOf(run)
-      ? await storedWreck(state, this.#data, this.#holder, this.#runtime)
+      ? await storedWreck(state, this.#data, this.#lease, this.#runtime)
       : wreckOf(run, this.#lossBy(error));
-    const setting = settingOf({ ...state, ...(this.#labels && { Labels: this.#labels }) }, this.#holder, this.#runtime);
-    return endIfInterrupted({ id: state.ID, error, setting }, wreck, this.#holder, this.#runtime);
+    const setting = settingOf({ ...state, ...(this.#labels && { Labels: this.#labels }) }, this.#lease, this.#runtime);
+    return endIfInterrupted({ id: state.ID, error, setting }, wreck, this.#lease, this.#runtime);
   }
 
   #lossBy(error: unknown): Loss {
@@ -283,7 +281,7 @@ class Activation {
   async #work(dues: readonly DueStep[]): Promise<void> {
     const runner = this.#runner;
     const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
-    if (fresh.length > 0) await this.#holder.start(fresh.map(({ step }) => this.#stepOf(step)));
+    if (fresh.length > 0) await this.#lease.start(fresh.map(({ step }) => this.#stepOf(step)));
     for (const due of dues) {
       if (due.known) await runner.endStep(due.step.op, due.known);
       else this.#begin(due);
@@ -297,7 +295,7 @@ class Activation {
       if (typeof one === "function") return true;
       return "op" in one ? fits(runner.run, storedOf(one)) : runner.run.open.due.size === 0 && fits(runner.run, one);
     };
-    for (let event = await this.#holder.next(() => this.#hasOutput); event; event = this.#holder.ready(isWanted))
+    for (let event = await this.#lease.next(() => this.#hasOutput); event; event = this.#lease.ready(isWanted))
       await this.#take(event);
   }
 
@@ -310,21 +308,21 @@ class Activation {
       this.#steps.delete(event.op);
       this.#ended.push(event.op);
       this.#pacer.ended(event.op, "value" in event.result);
-      this.#holder.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
+      this.#lease.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
     } else {
       await runner.deliver(await readResults(this.#coding, event));
-      this.#holder.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
+      this.#lease.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
     }
   }
 
   #stepOf(step: OpenStep): Step {
     const { run } = this.#runner;
-    const { codecs, experience } = this.#runtime;
+    const { codecs, experience: history } = this.#runtime;
     const isUnrecorded = needsRecord(run, step);
-    if (isUnrecorded) experience.beganFirst(run.origin.process, firstStepOf(step));
+    if (isUnrecorded) history.beganFirst(run.origin.workflow, firstStepOf(step));
     return {
       op: step.op,
-      name: `${this.#holder.subject.process} ${step.is}`,
+      name: `${this.#lease.subject.process} ${step.is}`,
       begun: leaseStepOf(run, step, codecs.length > 0),
       needsRecord: isUnrecorded,
     };
@@ -337,49 +335,56 @@ class Activation {
     const { LastDetails: last } = this.#state;
     // Of an attempt whose worker died. After a failed attempt they are stored with its error.
     const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
-    const report = (details: Json) => this.#holder.send({ kind: "heartbeat", op: step.op, details });
+    const report = (details: Json) => this.#lease.send({ kind: "heartbeat", op: step.op, details });
     const controller = new AbortController();
     const publish = this.#pacer.publishFor(
       this.#outbox.begin({ op: step.op, name: step.name, attempt }),
       () => controller.signal.aborted || this.#steps.get(step.op) !== controller,
     );
     const hold = (ms: number, limit: string | undefined) => {
-      if (hasTakes(this.#state, this.#holder) === false)
+      if (hasTakes(this.#state, this.#lease) === false)
         return this.#runtime.warn("a step can hold a queue only in cluster version 3. Upgrade all nodes");
       this.#notices.hold(this.#runner.run, step.op, ms, limit);
-      this.#holder.wake();
+      this.#lease.wake();
     };
     const common = {
       attempt,
       publish,
       hold,
-      look: (isForced: boolean) => this.#holder.look(isForced),
+      look: (isForced: boolean) => this.#lease.look(isForced),
       coding: this.#coding,
       runner: this.#runner,
       controller,
       runtime: this.#runtime,
-      process: this.#holder.subject,
+      workflow: this.#lease.subject,
     };
     this.#begun.set(step.op, due);
     this.#steps.set(step.op, controller);
     void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {
-      this.#holder.send({ kind: "stepEnded", op: step.op });
-      this.#holder.wake(end);
+      this.#lease.send({ kind: "stepEnded", op: step.op });
+      this.#lease.wake(end);
     });
   }
 
   /** @returns false if the service has refused the commit, and the run has another one to offer */
   async #store(keepsLock: boolean): Promise<boolean> {
     const { run } = this.#runner;
-    if (run.unstored.bound.size > 0) await spareForeignChildren(run, this.#holder, this.#runtime);
-    if (!keepsLock && !isOver(run)) await pauseIfExhausted(run, this.#state, this.#holder, this.#runtime);
+    if (run.unstored.bound.size > 0) await spareForeignChildren(run, this.#lease, this.#runtime);
+    if (!keepsLock && !isOver(run)) await pauseIfExhausted(run, this.#state, this.#lease, this.#runtime);
     const outgoing = this.#outgoing(keepsLock);
     const isOnlyValues = keepsLock && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
     if (wantsJournals(run, this.#labels)) await this.#askForJournals();
     const notices = this.#notices.due(keepsLock);
-    const input = { outgoing, keepsLock, notices, labels: this.#labels, bound: run.bound, atEnd: this.#state.AtEnd };
-    const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#holder, this.#runtime), input));
+    const input = {
+      outgoing,
+      keepsLock,
+      notices,
+      labels: this.#labels,
+      bound: run.ownedChildren,
+      atEnd: this.#state.AtEnd,
+    };
+    const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#lease, this.#runtime), input));
     for (const warning of commit.skipped ?? []) this.#runtime.warn(warning);
     if (!(await this.#send(commit, keepsLock))) {
       this.#pacer.hurry();
@@ -395,7 +400,7 @@ class Activation {
 
   /** Labels came with journals. */
   async #askForJournals(): Promise<void> {
-    const { client } = this.#holder;
+    const { client } = this.#lease;
     if (!client || !(await hasJournals(this.#state.ID, client, this.#runtime.clock))) return;
     this.#labels ??= {};
     step(this.#runner.run, { kind: "hasJournals" });
@@ -413,7 +418,7 @@ class Activation {
   async #sendValues(outgoing: Delivery): Promise<boolean> {
     try {
       const { patch } = await patchOf(plainRequestOf(outgoing.published), this.#coding);
-      await this.#holder.store(patch, true);
+      await this.#lease.store(patch, true);
     } catch (error) {
       if (isLasting(error) || isSlctError(error, "closed")) return false;
       throw error;
@@ -424,7 +429,7 @@ class Activation {
 
   /** Sends a commit until the service has it, or a remedy has changed the run. */
   async #send(commit: Commit, keepsLock: boolean): Promise<boolean> {
-    const refusal = commit.circle ?? (await this.#request(commit, keepsLock));
+    const refusal = commit.deadlock ?? (await this.#request(commit, keepsLock));
     if (refusal === undefined) return true;
     const next = await this.#apply(remedyFor(this.#runner.run, commit, refusal));
     return next !== undefined && this.#send(next, keepsLock);
@@ -439,7 +444,7 @@ class Activation {
       if (written.needsNewWorker) step(this.#runner.run, { kind: "hasNewForm" });
       const warning = sizeWarning(this.#state.ID, { commit, patch });
       if (warning) this.#runtime.warn(...warning);
-      await ("result" in commit.data && !keepsLock ? this.#holder.end(patch) : this.#holder.store(patch, keepsLock));
+      await ("result" in commit.data && !keepsLock ? this.#lease.end(patch) : this.#lease.store(patch, keepsLock));
       return undefined;
     } catch (thrown) {
       const error = explained(thrown, { commit, patch });
@@ -448,7 +453,7 @@ class Activation {
       if (refusal) return this.#completed(refusal);
       const doubtful = doubtfulRefusal(error);
       // The session counts how often the same commit meets an error that may pass.
-      if (doubtful) this.#holder.remains = { commit: placeOf(this.#runner.run) };
+      if (doubtful) this.#lease.remains = { commit: placeOf(this.#runner.run) };
       throw doubtful ?? error;
     }
   }
@@ -460,7 +465,7 @@ class Activation {
       return { ...refusal, result };
     }
     if (refusal.kind !== "exists") return refusal;
-    const channel = await this.#holder.client?.getChannel(refusal.make.Chan);
+    const channel = await this.#lease.client?.getChannel(refusal.make.Chan);
     return { ...refusal, buffer: channel?.Buffer };
   }
 
@@ -474,7 +479,7 @@ class Activation {
       case "joinPortions":
         return void step(this.#runner.run, remedy);
       case "rewind":
-        if (remedy.taken) this.#holder.send({ kind: "delivered", selects: [remedy.taken] });
+        if (remedy.taken) this.#lease.send({ kind: "delivered", selects: [remedy.taken] });
         return void (this.#runner = await this.#runner.rewind(remedy.rewind));
       case "keepSelect":
         step(this.#runner.run, remedy);
@@ -486,7 +491,7 @@ class Activation {
   }
 
   async #leave(): Promise<void> {
-    const { client, subject } = this.#holder;
+    const { client, subject } = this.#lease;
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
     if (outcome) this.#runner.close();
@@ -498,7 +503,7 @@ class Activation {
       });
     else this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
     // The SDK's own processes have no inboxes.
-    if (outcome && !isBuiltIn(run.origin.process))
+    if (outcome && !isBuiltIn(run.origin.workflow))
       await this.#runtime.unread.report(
         { subject, hasInbox: instance.hasInbox, received: run.takeover.received, names: run.names },
         client,

@@ -6,7 +6,7 @@ import type { Settings } from "../session/types.js";
 import { startDeclaring, type Declaring } from "./declarations.js";
 import { Driver, type DriverHooks } from "./driver.js";
 import type { WorkerOptions } from "./options.js";
-import { serviceOf, type Service } from "./requests.js";
+import { serviceOf, type SessionRequests } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 
 export interface Identity extends Pick<Settings, "hasOwnName"> {
@@ -21,7 +21,7 @@ interface Assembly {
   readonly identify: (runtime: Runtime) => Identity;
   readonly hooks?: DriverHooks;
   /** Wraps the requests of the worker. */
-  readonly around?: (send: Service) => Service;
+  readonly around?: (send: SessionRequests) => SessionRequests;
 }
 
 export interface WorkerParts {
@@ -40,7 +40,7 @@ export function assemble(
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
   const send = around(serviceOf(client, settings.leaseMs, { worker, serves }));
   const declaring = startDeclaring(runtime, client, worker);
-  const service: Service = (call, given) => {
+  const service: SessionRequests = (call, given) => {
     declaring.heard();
     return send(call, given);
   };

@@ -48,7 +48,7 @@ export interface Attempt {
   /** Aborts this attempt. */
   readonly controller: AbortController;
   readonly runtime: Runtime;
-  readonly process: Subject;
+  readonly workflow: Subject;
   /** Sends the details of a heartbeat. */
   readonly report: (details: Json) => void;
   readonly lastDetails: Json | undefined;
@@ -61,15 +61,15 @@ export interface Attempt {
 
 /** Never rejects. */
 export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEnd> {
-  const { process, attempt, runtime } = given;
-  const subject = Object.assign({}, process, { step: step.name, attempt });
+  const { workflow, attempt, runtime } = given;
+  const subject = Object.assign({}, workflow, { step: step.name, attempt });
   const begunMs = runtime.clock.now();
   const result = await attemptOnce(step, given, runtime.reports.logOf(subject).lines);
   const tookMs = runtime.clock.now() - begunMs;
   const report: StepEnd["report"] = (isRetried, runner) => {
     const how = howEnded(result, isRetried, { controller: given.controller, runner, step });
     runtime.reports.attempted(subject, { seconds: tookMs / 1000, ...how });
-    return how.isLast ? subject : process;
+    return how.isLast ? subject : workflow;
   };
   return { op: step.op, result, span: { t: Math.round(begunMs), ms: Math.max(0, Math.round(tookMs)) }, report };
 }
@@ -147,19 +147,19 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   }
 }
 
-function intercepted(step: OpenStep, context: StepContext, { runtime, runner, process }: Attempt): unknown {
+function intercepted(step: OpenStep, context: StepContext, { runtime, runner, workflow }: Attempt): unknown {
   const code = runner.instance.codeOf(step);
   const { interceptors } = runtime.surroundings;
   if (interceptors.length === 0) return code.run(context);
   const { name } = step;
   const task = taskOf(runner.run, name);
-  const call = { ...context, id: process.processId, name, input: task?.input };
+  const call = { ...context, id: workflow.processId, name, input: task?.input };
   return intercept(interceptors, task ? "activity" : "step", call, () => code.run(context));
 }
 
 /** Undefined unless the run is a task of this activity. */
 function taskOf({ origin, data }: Run, activity: string): { readonly input: unknown } | undefined {
-  const task = origin.process.task && (inputOf(data) as { readonly activity: string; readonly input: unknown });
+  const task = origin.workflow.task && (inputOf(data) as { readonly activity: string; readonly input: unknown });
   return task?.activity === activity ? task : undefined;
 }
 

@@ -24,7 +24,7 @@ import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
 import { isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
-import type { Holder } from "./lease-handle.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";
 import { patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
@@ -38,13 +38,13 @@ export function isBreak(error: unknown): error is SlctError {
 export async function storedWreck(
   state: StateOut,
   data: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Wreck | undefined> {
   const inbox = inboxChannel(state.ID);
   if (isMessage(state.ID) || state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => Chan === inbox)))
     return undefined;
-  const results = await readResults(runtime.codingFor(holder), state.Results);
+  const results = await readResults(runtime.codingFor(lease), state.Results);
   return wreckOfStored(readData(data), { results, selects: state.Selects.map(({ ID }) => ID) });
 }
 
@@ -52,18 +52,18 @@ export async function storedWreck(
 export async function endIfInterrupted(
   { id, error, setting }: { readonly id: string; readonly error: SlctError; readonly setting: Setting },
   given: Wreck | undefined,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<boolean> {
-  const coding = runtime.codingFor(holder);
+  const coding = runtime.codingFor(lease);
   const cause = { ...writeError(error.cause ?? error), message: firstLineOf(error), code: error.code };
   for (let wreck = given, keepsRun = true; wreck;) {
     const request = brokenEndOf(id, wreck, { ...setting, cause, keepsRun });
     if (request === undefined) return false;
     try {
-      await holder.end((await patchOf(request, coding)).patch);
+      await lease.end((await patchOf(request, coding)).patch);
       const { result, failed = false, owed } = request.body.Data as DoneData;
-      runtime.reports.ended(holder.subject, { outcome: result, hasFailed: failed, owed: owed || undefined });
+      runtime.reports.ended(lease.subject, { outcome: result, hasFailed: failed, owed: owed || undefined });
       return true;
     } catch (refusal) {
       if (isSlctError(refusal, "already_resolved"))
@@ -85,12 +85,12 @@ function withResults(wreck: Wreck, results: readonly ResultOut[]): Wreck {
 export async function dropWayOut(
   state: StateOut,
   stored: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Patch | undefined> {
   if (state.Results.some(({ Select }) => Select === cancelSelect)) return undefined;
-  const coding = runtime.codingFor(holder);
-  const settings = await settingsFor(state, stored, holder, runtime);
+  const coding = runtime.codingFor(lease);
+  const settings = await settingsFor(state, stored, lease, runtime);
   const data = await probeWayOut(settings, await readResults(coding, state.Results));
   if (data === undefined) return undefined;
   const kept = new Set(data.journal.map(({ op }) => op));

@@ -5,7 +5,7 @@
 import type { PutBody, SelectBody } from "../../protocol/requests.js";
 import type { StateOut } from "../../protocol/responses.js";
 import type { Patch } from "../session/types.js";
-import type { Service } from "./requests.js";
+import type { SessionRequests } from "./requests.js";
 
 export class Callback {
   readonly #state: StateOut;
@@ -16,7 +16,7 @@ export class Callback {
   }
 
   /** Changes are stored only with the answer. After a crash before that, the steps of this call run again. */
-  readonly service: Service = (call) => {
+  readonly service: SessionRequests = (call) => {
     if (call.kind === "store") this.#patches.push(call.patch);
     return {};
   };

@@ -37,11 +37,11 @@ export class Declarations {
   #underWay: Promise<unknown> | undefined;
 
   constructor(
-    processes: readonly Runnable[],
+    definitions: readonly Runnable[],
     activities: readonly Implementation[],
     { warn, interceptors }: { readonly warn: Warn; readonly interceptors: readonly ClientInterceptor[] },
   ) {
-    const workflows = (processes as readonly AnyProcess[]).map((one) => definitionOf(one, { Version: one.version }));
+    const workflows = (definitions as readonly AnyProcess[]).map((one) => definitionOf(one, { Version: one.version }));
     const tasks = activities.map(({ activity }) =>
       definitionOf(
         { ...activity, accepts: activity.options.accepts, requireCodec: activity.options.requireCodec },

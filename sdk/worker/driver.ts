@@ -6,14 +6,24 @@ import { withoutPlaces } from "../../runs/format/trace.js";
 import { codecForAll } from "../values/codec.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
-import type { Call, Effect, Event, HandOut, Outcome, Report, RequestId, RunEvent, Settings } from "../session/types.js";
+import type {
+  Call,
+  Effect,
+  Event,
+  Delivery,
+  Outcome,
+  Report,
+  RequestId,
+  RunEvent,
+  Settings,
+} from "../session/types.js";
 import { SlctError } from "../values/errors.js";
 import { withEncodedDetails } from "./heartbeats.js";
 import { activate } from "./activation.js";
-import { Holder } from "./lease-handle.js";
+import { LeaseHandle } from "./lease-handle.js";
 import { subjectOf } from "./logger.js";
 import { reasonOf } from "./reports.js";
-import type { Service } from "./requests.js";
+import type { SessionRequests } from "./requests.js";
 import type { Runtime } from "./runtime.js";
 
 /** The default reason of an abort is a new error, with a stack that nobody reads. */
@@ -33,12 +43,12 @@ export class Driver {
   readonly stopped: Promise<{ readonly error: unknown } | undefined>;
   readonly #session: Session;
   readonly #runtime: Runtime;
-  readonly #service: Service;
+  readonly #service: SessionRequests;
   readonly #client: Client | undefined;
   readonly #requests = new Map<RequestId, AbortController>();
   /** To make a signal takes about 2 % of the time of a step, so requests reuse them. */
   readonly #spare: AbortController[] = [];
-  readonly #holders = new Map<HandOut, Holder>();
+  readonly #holders = new Map<Delivery, LeaseHandle>();
   readonly #hooks: DriverHooks | undefined;
   #isPerforming = false;
   #isHalted = false;
@@ -46,7 +56,13 @@ export class Driver {
   #cancelTimer: (() => void) | undefined;
   #onStopped = (): void => undefined;
 
-  constructor(settings: Settings, runtime: Runtime, service: Service, client: Client | undefined, hooks?: DriverHooks) {
+  constructor(
+    settings: Settings,
+    runtime: Runtime,
+    service: SessionRequests,
+    client: Client | undefined,
+    hooks?: DriverHooks,
+  ) {
     this.#hooks = hooks;
     this.#session = new Session(settings, runtime.experience);
     this.#runtime = runtime;
@@ -68,7 +84,7 @@ export class Driver {
     this.#isHalted = true;
     this.#cancelTimer?.();
     for (const request of this.#requests.values()) request.abort(cancelled);
-    for (const holder of this.#holders.values()) holder.take({ kind: "abort", error: halted });
+    for (const lease of this.#holders.values()) lease.take({ kind: "abort", error: halted });
   }
 
   step(event: Event): void {
@@ -92,9 +108,9 @@ export class Driver {
       case "cancel":
         return this.#requests.get(effect.request)?.abort(cancelled);
       case "run": {
-        const { handOut, effect: own } = effect;
-        if (own.kind === "open") return this.#open(handOut, own.state);
-        return own.kind === "forget" ? void this.#holders.delete(handOut) : this.#holders.get(handOut)?.take(own);
+        const { delivery, effect: own } = effect;
+        if (own.kind === "open") return this.#open(delivery, own.state);
+        return own.kind === "forget" ? void this.#holders.delete(delivery) : this.#holders.get(delivery)?.take(own);
       }
       case "wake": {
         const wake = () => this.step({ kind: "time" });
@@ -123,7 +139,7 @@ export class Driver {
       const codec = codecForAll(this.#runtime.codecs);
       const stored = codec && call.kind === "extend" ? await withEncodedDetails(codec, call) : this.#storable(call);
       outcome = {
-        answer: await this.#service(stored, { signal: controller.signal, onUnknown, onRetry }),
+        response: await this.#service(stored, { signal: controller.signal, onUnknown, onRetry }),
       };
     } catch (error) {
       outcome = { error };
@@ -139,13 +155,13 @@ export class Driver {
     return isHidden ? { ...call, reason: withoutPlaces(call.reason) } : call;
   }
 
-  #open(handOut: HandOut, state: StateOut): void {
-    const send = (event: RunEvent) => this.step({ kind: "run", handOut, event });
-    const holder = new Holder(state, this.#client, send);
-    this.#holders.set(handOut, holder);
-    activate(this.#hooks?.opening(state) ?? state, holder, this.#runtime).then(
+  #open(delivery: Delivery, state: StateOut): void {
+    const send = (event: RunEvent) => this.step({ kind: "run", delivery, event });
+    const lease = new LeaseHandle(state, this.#client, send);
+    this.#holders.set(delivery, lease);
+    activate(this.#hooks?.opening(state) ?? state, lease, this.#runtime).then(
       () => send({ kind: "closed" }),
-      (error: unknown) => send({ kind: "threw", error, ...holder.remains }),
+      (error: unknown) => send({ kind: "threw", error, ...lease.remains }),
     );
   }
 
@@ -162,9 +178,9 @@ export class Driver {
       case "contact":
         return reports.write({ level: "info", text: "the service gives work again" });
       case "left": {
-        const { how, id, handOut = 0, error } = report;
+        const { how, id, delivery = 0, error } = report;
         this.#left = { error };
-        return reports.left(how, this.#holders.get(handOut)?.subject ?? subjectOf(id), error);
+        return reports.left(how, this.#holders.get(delivery)?.subject ?? subjectOf(id), error);
       }
     }
   }

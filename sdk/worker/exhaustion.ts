@@ -4,17 +4,17 @@
 import type { StateOut } from "../../protocol/responses.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { reasonToPause, step, type Run } from "../interpreter/for-worker.js";
-import type { Holder } from "./lease-handle.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 /** The answer to a callback cannot both store and pause a run. There the step waits for `retry --now`, or for a year. */
 const unpausedMs = 365 * 86_400_000;
 
 /** To be called before a put-back. @param state as it was handed out */
-export async function pauseIfExhausted(run: Run, state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
+export async function pauseIfExhausted(run: Run, state: StateOut, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const reason = reasonToPause(run, runtime.codecs.length > 0);
   if (reason === undefined || comesBack(run, state)) return;
-  const { client, signal, subject } = holder;
+  const { client, signal, subject } = lease;
   await client?.pauseState(state.ID, reason, { signal });
   step(run, { kind: "paused", afterMs: client ? 0 : unpausedMs });
   runtime.reports.left("paused", subject, new Error(reason));
@@ -22,6 +22,6 @@ export async function pauseIfExhausted(run: Run, state: StateOut, holder: Holder
 
 /** A cancellation that has come under this lease would end the pause at once. It brings the run back, which is paused then. */
 function comesBack({ journal }: Run, { Selects }: StateOut): boolean {
-  const isOpenAtHandOut = Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
-  return isOpenAtHandOut && journal.get(cancelSelect) !== undefined;
+  const isOpenAtDelivery = Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
+  return isOpenAtDelivery && journal.get(cancelSelect) !== undefined;
 }

@@ -3,22 +3,22 @@
  * does not end with a scope or a map of this one.
  */
 import { namedToCancel, step, type Run } from "../interpreter/for-worker.js";
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import { runOf } from "../../runs/format/run.js";
 import { decode } from "../values/codec.js";
-import { unless } from "../values/errors.js";
-import type { Holder } from "./lease-handle.js";
+import { ignoring } from "../values/errors.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 /** Children that are read at the same time. */
 const parallelMax = 16;
 
 /** To be called before a commit, which then cancels only the children of this run. */
-export async function spareForeignChildren(run: Run, holder: Holder, runtime: Runtime): Promise<void> {
+export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const ids = namedToCancel(run);
   for (let at = 0; at < ids.length; at += parallelMax) {
     const checks = ids.slice(at, at + parallelMax).map(async (id) => {
-      const parent = (await parentOf(id, holder, runtime)) ?? run.origin.id;
+      const parent = (await parentOf(id, lease, runtime)) ?? run.origin.id;
       step(run, { kind: "childSeen", id, isForeign: parent !== run.origin.id });
     });
     await Promise.all(checks);
@@ -26,8 +26,8 @@ export async function spareForeignChildren(run: Run, holder: Holder, runtime: Ru
 }
 
 /** Undefined if the run has no parent, or if this worker cannot read it. */
-async function parentOf(id: string, { client, signal }: Holder, { codecs }: Runtime): Promise<string | undefined> {
-  const state = await client?.getState(id, { journal: false, signal }).catch(unless("not_found", "forbidden"));
+async function parentOf(id: string, { client, signal }: LeaseHandle, { codecs }: Runtime): Promise<string | undefined> {
+  const state = await client?.getState(id, { journal: false, signal }).catch(ignoring("not_found", "forbidden"));
   const data: unknown = state && (await decode(codecs, state.Data).catch(() => undefined));
-  return isProcessData(data) ? runOf(data)?.parent : undefined;
+  return isRunData(data) ? runOf(data)?.parent : undefined;
 }

@@ -12,7 +12,7 @@ import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { bytesReplacer, withBytesRevived } from "../values/json.js";
-import { processId, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
 import { clientOf, type Connection } from "./connection.js";
 import type { Handler } from "./serve.js";
@@ -66,7 +66,7 @@ export function ingress(options: IngressOptions): Handler {
     try {
       const url = new URL(request.url);
       const waitMs = waitOf(request, url, options.wait ?? defaultWait);
-      if (request.method === "GET") return await answer(client, find(options, url, undefined), waitMs, request.signal);
+      if (request.method === "GET") return await respond(client, find(options, url, undefined), waitMs, request.signal);
       if (request.method !== "POST") throw new Refusal(405, "Only POST and GET are answered here.");
       const called = find(options, url, request.headers.get("idempotency-key") ?? crypto.randomUUID());
       const delay = url.searchParams.get("delay");
@@ -86,7 +86,7 @@ export function ingress(options: IngressOptions): Handler {
         // A token that may only start cannot vouch for an input, so the worker applies the schema.
         return client.start(external(called.ref), withBytesRevived(body), how);
       });
-      return await answer(client, called, startAt === undefined ? waitMs : 0, request.signal).catch(
+      return await respond(client, called, startAt === undefined ? waitMs : 0, request.signal).catch(
         (error: unknown) => {
           if (!isSlctError(error, "forbidden")) throw error;
           return accepted(called, undefined);
@@ -114,7 +114,7 @@ function find(
   const isWhole = more.length === 0 && (given === undefined) === (posted !== undefined);
   if (ref === undefined || !key || !isWhole) throw new Refusal(404, `Nothing is called ${url.pathname} here.`);
   const location = `${path}/${[...parts, ...(posted === undefined ? [] : [encodeURIComponent(posted)])].join("/")}`;
-  return { ref, key, id: processId(ref.name, key, ref.to?.prefix), location };
+  return { ref, key, id: runIdOf(ref.name, key, ref.to?.prefix), location };
 }
 
 function decoded(part: string): string {
@@ -155,7 +155,7 @@ async function bodyOf(request: Request): Promise<Json> {
 }
 
 /** The result, or 202 with the path where it will be. */
-async function answer(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
+async function respond(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
     const text = JSON.stringify((await client.result(called.id, { wait, signal })) ?? null, bytesReplacer);
     return new Response(text, { headers: { "content-type": "application/json" } });

@@ -10,7 +10,7 @@ import type { JournalHead } from "../client/states.js";
 /** While the service has no journals, it is asked again after this time. */
 const askAgainMs = 60_000;
 /** A process waits for the answer. */
-const answerMsMax = 2000;
+const responseMsMax = 2000;
 /** The last question of each client. Runs that ask at the same time share its answer. */
 const asked = new WeakMap<Client, { readonly answer: Promise<boolean>; atMs: number }>();
 
@@ -26,7 +26,7 @@ export function hasJournals(id: string, client: Client, clock: Clock): Promise<b
   const last = asked.get(client);
   if (last && clock.now() - last.atMs < askAgainMs) return last.answer;
   // Without an answer the process is stored as if there were none.
-  const answer = client.getHistory(id, { retry: false, timeoutMs: answerMsMax }).then(
+  const response = client.getHistory(id, { retry: false, timeoutMs: responseMsMax }).then(
     ({ Changes }) => {
       // A service that has journals does not lose them.
       if (Changes.length > 0) question.atMs = Infinity;
@@ -34,7 +34,7 @@ export function hasJournals(id: string, client: Client, clock: Clock): Promise<b
     },
     () => false,
   );
-  const question = { answer, atMs: clock.now() };
+  const question = { answer: response, atMs: clock.now() };
   asked.set(client, question);
-  return answer;
+  return response;
 }

@@ -11,7 +11,7 @@ import { keySeed } from "../../runs/format/random.js";
 import type { StoredData } from "../../runs/format/run.js";
 import { sha256 } from "../values/bytes.js";
 import { write } from "../values/coding.js";
-import type { Holder } from "./lease-handle.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 const seedDigits = 32;
@@ -20,16 +20,16 @@ const seedDigits = 32;
 export async function withKeysOfId(
   { ID }: StateOut,
   data: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<StoredData> {
-  if (!hasUnusedKeys(data) || !runtime.registry.find(readData(data)).process.hasKeysOfId) return data;
-  const namespace = holder.client?.namespace;
+  if (!hasUnusedKeys(data) || !runtime.registry.find(readData(data)).workflow.hasKeysOfId) return data;
+  const namespace = lease.client?.namespace;
   const globalId = namespace ? `${namespace}:${ID}` : ID;
   const keys = (await sha256(new TextEncoder().encode(globalId))).slice(0, seedDigits);
   if (keySeed(data.seed) === keys) return data;
   const keyed = { ...data, seed: data.seed.slice(0, seedDigits) + keys };
-  await holder.store({ Data: await write(runtime.codingFor(holder), keyed) }, true);
+  await lease.store({ Data: await write(runtime.codingFor(lease), keyed) }, true);
   return keyed;
 }
 

@@ -3,20 +3,20 @@
  */
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
-import type { Patch, Remains, RunEffect, RunEvent, Step } from "../session/types.js";
+import type { Patch, Unsaved, RunEffect, RunEvent, Step } from "../session/types.js";
 import type { StepEnd } from "./attempt.js";
 import { subjectOf, type Subject } from "./logger.js";
 
 /** A step has ended, or results have come while steps ran. A function continues a step that has waited for those before it. */
 export type Arrival = StepEnd | readonly ResultOut[] | (() => void);
 
-export class Holder {
+export class LeaseHandle {
   /** For lines about the process. The version is known when its data is read. */
   subject: Subject;
   /** For reads. `serve` without endpoints has none. */
   readonly client: Client | undefined;
   /** To be set before the code throws. */
-  remains: Remains = {};
+  remains: Unsaved = {};
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;
@@ -26,7 +26,7 @@ export class Holder {
   #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(state: StateOut, client: Client | undefined, send: Holder["send"]) {
+  constructor(state: StateOut, client: Client | undefined, send: LeaseHandle["send"]) {
     this.subject = subjectOf(state.ID);
     this.client = client;
     this.send = send;

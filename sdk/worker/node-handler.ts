@@ -40,14 +40,14 @@ export function nodeHandler(handler: Handler): (req: NodeRequest, res: NodeRespo
       res.writeHead(500, { "content-type": "text/plain" });
       return void res.end(readBefore);
     }
-    answer(handler, req, res).catch(() => {
+    respond(handler, req, res).catch(() => {
       res.writeHead(500, {});
       res.end();
     });
   };
 }
 
-async function answer(handler: Handler, req: NodeRequest, res: NodeResponse): Promise<void> {
+async function respond(handler: Handler, req: NodeRequest, res: NodeResponse): Promise<void> {
   const { method = "GET", url = "/", headers } = req;
   const decoder = new TextDecoder();
   let body = "";

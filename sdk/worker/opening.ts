@@ -6,7 +6,7 @@ import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "..
 import type { StateOut } from "../../protocol/responses.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
-import { SlctError, unless } from "../values/errors.js";
+import { SlctError, ignoring } from "../values/errors.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
@@ -14,7 +14,7 @@ import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from
 import { withJournal } from "../values/stored.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
-import type { Holder } from "./lease-handle.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import { readJournal } from "./journals.js";
 import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";
@@ -28,10 +28,10 @@ import { isServed } from "../../protocol/serves.js";
  */
 const deploymentMs = 5 * 60_000;
 
-export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
-  const options = await settingsFor(state, data, holder, runtime);
+export async function open(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<Runner> {
+  const options = await settingsFor(state, data, lease, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
-  if (options.process.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
+  if (options.workflow.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
   runner.close();
   const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
   const risk = `If this version begins with another step, that one gets its idempotency key`;
@@ -42,60 +42,60 @@ export async function open(state: StateOut, data: StoredData, holder: Holder, ru
 
 /** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
 function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
-  const { id, migrating, process, data, mayHaveBegun } = origin;
-  const isOwn = isBuiltIn(process) || process.hasNoSteps || id.startsWith("slct.");
+  const { id, migrating, workflow, data, mayHaveBegun } = origin;
+  const isOwn = isBuiltIn(workflow) || workflow.hasNoSteps || id.startsWith("slct.");
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
 }
 
 /** The error with which a worker leaves a broken run. One that does not fit a new version first waits for its own. */
 export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Runtime): SlctError {
-  const { migrating, process, data } = run.origin;
+  const { migrating, workflow, data } = run.origin;
   if (migrating === undefined || run.turns > data.turn) return error;
   if (error.code === "bug")
-    return new SlctError("bug", bugInMove(error.message, process.version), { cause: error.cause });
+    return new SlctError("bug", bugInMove(error.message, workflow.version), { cause: error.cause });
   if (error.code !== "journal_mismatch") return error;
   const why = error.message.replace(/\. Give changed code a new version$/, "");
   const code = isNew(state, runtime) ? "unknown_process" : error.code;
-  return new SlctError(code, `the run cannot move to version ${process.version}: ${why}`, { details: error.details });
+  return new SlctError(code, `the run cannot move to version ${workflow.version}: ${why}`, { details: error.details });
 }
 
 /** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
-export async function endedAgain(state: StateOut, data: DoneData, holder: Holder, runtime: Runtime) {
-  const { client } = holder;
+export async function endedAgain(state: StateOut, data: DoneData, lease: LeaseHandle, runtime: Runtime) {
+  const { client } = lease;
   const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
   if (!state.Selects.some(({ ID }) => ID.startsWith(repairSelect))) return { Cancel, Failed: data.failed };
   const Chan = resultChannel(state.ID);
-  const isOpen = client && !(await client.getChannel(Chan).catch(unless("not_found")))?.Closed;
-  const Close = isOpen ? [{ Chan, Value: await writeShared(runtime.codingFor(holder), data.result) }] : [];
+  const isOpen = client && !(await client.getChannel(Chan).catch(ignoring("not_found")))?.Closed;
+  const Close = isOpen ? [{ Chan, Value: await writeShared(runtime.codingFor(lease), data.result) }] : [];
   return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
 
 export async function settingsFor(
   state: StateOut,
   data: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Settings> {
-  const { client } = holder;
-  const read = client && (() => readJournal(state, client, holder.signal));
-  const found = runtime.registry.find(await withJournal(data, runtime.codingFor(holder), read));
-  if (lacksEpochs(found.process, found.data))
+  const { client } = lease;
+  const read = client && (() => readJournal(state, client, lease.signal));
+  const found = runtime.registry.find(await withJournal(data, runtime.codingFor(lease), read));
+  if (lacksEpochs(found.workflow, found.data))
     throw new SlctError(
       "unknown_process",
       "a newer SDK has continued it after its repair. Upgrade the SDK of this worker",
     );
-  const lack = found.process.lacks?.(found.data.input);
-  if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, holder))))
+  const lack = found.workflow.lacks?.(found.data.input);
+  if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, lease))))
     throw new SlctError("unknown_process", lack);
   return {
-    log: runtime.reports.logOf(subjectOf(state.ID, found.process.version)),
+    log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     hasOneCommit: client === undefined,
-    hasTimely: await hasTimely(state, holder),
+    hasTimely: await hasTimely(state, lease),
     namespace: client?.namespace,
     hasState: client?.hasState.bind(client),
     repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
-    firstSteps: runtime.experience.firstStepsOf(found.process),
+    firstSteps: runtime.experience.firstStepsOf(found.workflow),
     ...originOf(state, found),
     ...(!has(client?.clusterVersion ?? firstVersion, "atomicChanges") && !state.Life && { selects: undefined }),
     ...runtime.surroundings,
@@ -103,27 +103,27 @@ export async function settingsFor(
 }
 
 /** Each response tells the cluster version. A worker that a callback has just woken has not had one yet. */
-async function hasTimely({ ID, Callback }: StateOut, { client }: Holder): Promise<boolean> {
+async function hasTimely({ ID, Callback }: StateOut, { client }: LeaseHandle): Promise<boolean> {
   if (Callback && client && client.clusterVersion === undefined) await client.hasState(ID);
   return has(client?.clusterVersion ?? firstVersion, "timely");
 }
 
 export function originOf(
   { ID: id, Vars: vars = {}, Selects, Attempt = 1, LastDetails }: StateOut,
-  { process, data, migratedFrom, isPinned }: Found,
+  { workflow, data, migratedFrom, isPinned }: Found,
 ) {
   const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
   const isMigrated = migratedFrom !== undefined;
   const returned = returnedIn(LastDetails);
   const hasDied = Attempt > 1 || returned?.workerDied === true;
   // A task has one step, whatever the code.
-  const begun = process.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
+  const begun = workflow.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
   const attempts = (begun?.steps.size ?? 0) + (data.ended?.length ?? 0) + Object.keys(data.retries ?? {}).length;
   const isAhead = hasDied || attempts > 0 || (returned?.lostAttempts ?? data.interrupted) !== undefined;
   const from = data.gaps?.version ?? migratedFrom;
   return {
     id,
-    process,
+    workflow,
     data,
     vars,
     registered,
@@ -132,13 +132,13 @@ export function originOf(
     move: from === undefined ? undefined : { from, isAhead },
     mayHaveBegun: begun,
     isPinned,
-    keep: process.keepOf?.(data.input),
+    keep: workflow.keepOf?.(data.input),
   };
 }
 
 /** Workers can share a queue without sharing its activities, and a backlog can be older than any deployment. */
-async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: Holder): Promise<boolean> {
-  const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(unless("forbidden"));
+async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: LeaseHandle): Promise<boolean> {
+  const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(ignoring("forbidden"));
   const offers = ((await asked)?.Workers ?? []).flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves));
   return isServed(offers, taskOf(data)?.activity ?? "");
 }

@@ -39,8 +39,8 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
 const defaults = { concurrency: 100, lease: "30s", linger: "1s", newsAfter: "1s", grace: "10s" } as const;
 /** Pulses, probes and the last waits of a stop need time that passes by itself. The clock of a test stands still. */
 const timings = {
-  real: { hasPulse: true, drainMs: 200, lastWaitMs: 1, probeEveryMs: 5000 },
-  given: { hasPulse: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity },
+  real: { hasWorkerHeartbeat: true, drainMs: 200, lastWaitMs: 1, probeEveryMs: 5000 },
+  given: { hasWorkerHeartbeat: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity },
 } as const;
 
 const { endpoints, token, namespace, clock } = transportKinds;
@@ -70,14 +70,16 @@ export function warnOfOptions(where: string, options: RuntimeOptions, kinds: Kin
 }
 
 /** Also logs the problems of all options. @throws RangeError for what is no duration */
-export function settingsOf(options: WorkerOptions): Omit<Settings, "names" | "hasOwnName"> & { hasPulse: boolean } {
+export function settingsOf(
+  options: WorkerOptions,
+): Omit<Settings, "names" | "hasOwnName"> & { hasWorkerHeartbeat: boolean } {
   warnOfOptions("worker", options, workerKinds);
   const { lease = defaults.lease, linger = defaults.linger } = options;
   const { newsAfter = defaults.newsAfter, grace = defaults.grace } = options;
   const timing = timings[(options.clock ?? systemClock) === systemClock ? "real" : "given"];
   return {
     ...timing,
-    hasPulse: timing.hasPulse && options.lease === undefined,
+    hasWorkerHeartbeat: timing.hasWorkerHeartbeat && options.lease === undefined,
     concurrency: options.concurrency ?? defaults.concurrency,
     leaseMs: durationMs(lease),
     lingerMs: durationMs(linger),

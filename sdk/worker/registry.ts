@@ -18,7 +18,7 @@ import type { AnyProcess, MigrationValues } from "../workflow/definition.js";
 export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
 
 export interface Found {
-  readonly process: AnyProcess;
+  readonly workflow: AnyProcess;
   readonly data: RunningData;
   /** The earlier version that has written `data`. */
   readonly migratedFrom?: string;
@@ -27,25 +27,25 @@ export interface Found {
 }
 
 /** Gives `readBytesMax` of the process of a run, by the ID of that run. */
-export function readBytesMaxOf(processes: readonly Runnable[]): (id: string) => number | undefined {
-  const byName = new Map((processes as readonly AnyProcess[]).map((one) => [one.name, one.readBytesMax]));
+export function readBytesMaxOf(workflows: readonly Runnable[]): (id: string) => number | undefined {
+  const byName = new Map((workflows as readonly AnyProcess[]).map((one) => [one.name, one.readBytesMax]));
   return (id) => byName.get(typeOf(id));
 }
 
 export class Registry {
-  readonly #processes: readonly AnyProcess[];
+  readonly #workflows: readonly AnyProcess[];
 
   /** @throws SlctError `bad_request` for two processes with the same name and version */
-  constructor(processes: readonly Runnable[]) {
-    this.#processes = processes as readonly AnyProcess[];
-    for (const { name, version, task } of this.#processes) {
+  constructor(workflows: readonly Runnable[]) {
+    this.#workflows = workflows as readonly AnyProcess[];
+    for (const { name, version, task } of this.#workflows) {
       if (this.#versionsOf(name, task).filter((one) => one.version === version).length === 1) continue;
       throw new SlctError("bad_request", `workflow ${name} is there twice in version ${version}`);
     }
   }
 
   get names(): readonly string[] {
-    return [...new Set(this.#processes.map(({ name }) => name))];
+    return [...new Set(this.#workflows.map(({ name }) => name))];
   }
 
   /** What the polls for each name say that this worker can run. */
@@ -61,7 +61,7 @@ export class Registry {
 
   /** A queue may have the name of a process. */
   #versionsOf(name: string, isQueue = false): readonly AnyProcess[] {
-    return this.#processes.filter((one) => one.name === name && (one.task ?? false) === isQueue);
+    return this.#workflows.filter((one) => one.name === name && (one.task ?? false) === isQueue);
   }
 
   /**
@@ -76,8 +76,8 @@ export class Registry {
     const exact = versions.find(({ version }) => version === data.version);
     const successor = successorOf(data.version, versions);
     const isEager = successor?.eager && successor !== exact && !hasBegun(data);
-    if (exact && !isEager) return { process: exact, data };
-    if (successor) return { process: successor, data: migrated(successor, data), migratedFrom: data.version };
+    if (exact && !isEager) return { workflow: exact, data };
+    if (successor) return { workflow: successor, data: migrated(successor, data), migratedFrom: data.version };
     const known = versions.length
       ? `only its versions ${versions.map(({ version }) => version).join(", ")}`
       : `no such ${isTask ? "queue" : "workflow"}`;
@@ -96,8 +96,8 @@ export class Registry {
   #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
     if (first === undefined)
       throw new SlctError("unknown_process", `${data.process}: this worker has no such workflow`);
-    const process = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
-    return { process, data: { ...withFacts(data, { isUnpinned: false }), version: process.version }, isPinned: true };
+    const workflow = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
+    return { workflow, data: { ...withFacts(data, { isUnpinned: false }), version: workflow.version }, isPinned: true };
   }
 
   /**
@@ -107,23 +107,23 @@ export class Registry {
    */
   async acceptForLimits(stored: StoredData): Promise<StoredData | undefined> {
     if (stored.raw !== "outside") return stored;
-    const { process, data } = this.find(readData(stored));
-    if (!process.limits || !process.accepts || data.raw !== "outside") return stored;
+    const { workflow, data } = this.find(readData(stored));
+    if (!workflow.limits || !workflow.accepts || data.raw !== "outside") return stored;
     try {
-      return { ...stored, ...(await acceptInput(process.accepts, stored)), raw: undefined };
+      return { ...stored, ...(await acceptInput(workflow.accepts, stored)), raw: undefined };
     } catch (error) {
       if (error instanceof Failure) return undefined;
       throw bugOf(error);
     }
   }
 
-  #isTask({ task, process, input }: RunningData): boolean {
+  #isTask({ task, process: workflow, input }: RunningData): boolean {
     if (task) return true;
     // Released SDKs do not mark tasks, so it can be one or a process with such an input.
     const isLike = typeof input === "object" && input !== null && "activity" in input;
-    const [queue] = this.#versionsOf(process, true);
+    const [queue] = this.#versionsOf(workflow, true);
     if (!isLike || queue === undefined) return false;
-    return this.#versionsOf(process).length === 0 || queue.lacks?.(input) === undefined;
+    return this.#versionsOf(workflow).length === 0 || queue.lacks?.(input) === undefined;
   }
 }
 
@@ -150,22 +150,22 @@ function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { 
   }
 }
 
-function migrated(process: AnyProcess, data: RunningData): RunningData {
+function migrated(workflow: AnyProcess, data: RunningData): RunningData {
   const [op, frame] = Object.entries(data.loops ?? {})[0] ?? [];
   const old = { version: data.version, input: (inputOf(data) ?? null) as Json };
   const keptDates = data.keepsDates && frame?.dates;
   const oldCarry = frame && { carry: structuredClone(restore({ value: frame.carry, dates: keptDates })) as Json };
-  const { input, carry } = migratedValues(process, { ...old, ...oldCarry });
+  const { input, carry } = migratedValues(workflow, { ...old, ...oldCarry });
   const isMoved = op !== undefined && frame !== undefined && carry !== undefined;
   // `migrate` gives what the handler gets, so the schema must not convert that again.
   const isConverted = data.raw && input && JSON.stringify(input.input) !== JSON.stringify(data.input);
   return {
     ...data,
-    version: process.version,
+    version: workflow.version,
     ...(input && { none: undefined, dates: undefined, ...input }),
     ...(isConverted && { raw: true }),
     // An object never ends, so it cannot wait for its next run to get dates.
-    ...(process.eager && !hasBegun(data) && { keepsDates: true }),
+    ...(workflow.eager && !hasBegun(data) && { keepsDates: true }),
     ...(isMoved && {
       loops: { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } },
     }),

@@ -3,7 +3,7 @@
  */
 import { repairsChannel } from "../../protocol/names.js";
 import type { Client } from "../client.js";
-import { unless } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 
 /** A schedule watches no more runs than these. */
 const foundMax = 30;
@@ -12,7 +12,7 @@ const foundMax = 30;
 export async function repairedRuns(client: Client, prefix: string): Promise<string[]> {
   const found: string[] = [];
   for await (const { ID } of client.states({ prefix, status: "open", data: false })) {
-    if (await client.getChannel(repairsChannel(ID)).catch(unless("not_found"))) found.push(ID);
+    if (await client.getChannel(repairsChannel(ID)).catch(ignoring("not_found"))) found.push(ID);
     if (found.length === foundMax) break;
   }
   return found;

@@ -11,13 +11,13 @@ import { storesOf } from "../client/access.js";
 import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
-import { isProcessData } from "../../runs/format/format.js";
+import { isRunData } from "../../runs/format/format.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import type { WholeState } from "../client/states.js";
 import { runOf, type Completion, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { Runner } from "../workflow/runner.js";
 import type { Interceptor } from "../workflow/interceptor.js";
-import { ProcessLog } from "../workflow/log.js";
+import { RunLog } from "../workflow/log.js";
 import { withJournal } from "../values/stored.js";
 import { Registry, type Runnable } from "./registry.js";
 import { originOf } from "./opening.js";
@@ -83,14 +83,14 @@ export interface Replayed {
  * @throws SlctError `bad_request` if the run belongs to another workflow, or has ended without keeping its journal
  */
 export async function replay(
-  process: Runnable | readonly Runnable[],
+  workflow: Runnable | readonly Runnable[],
   state: WholeState,
   { codec, client, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
 ): Promise<Replayed> {
-  const processes = Array.isArray(process) ? (process as readonly Runnable[]) : [process as Runnable];
+  const workflows = Array.isArray(workflow) ? (workflow as readonly Runnable[]) : [workflow as Runnable];
   const coding = { codecs: codecList(codec), ...storesOf(client) };
   const stored = await runningData(state, coding);
-  const found = choose(processes, stored);
+  const found = choose(workflows, stored);
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
   const runner = await Runner.open({
@@ -98,7 +98,7 @@ export async function replay(
     isEncoded: codecList(codec).length > 0,
     guard: { mode: "warn", report: warn },
     warn,
-    log: new ProcessLog(() => undefined),
+    log: new RunLog(() => undefined),
     nowMs: () => 0,
     foreignMs,
     interceptors,
@@ -125,7 +125,7 @@ export async function replay(
 
 async function runningData(state: WholeState, coding: Coding): Promise<RunningData> {
   const found = (await read(coding, state.Data)) as unknown;
-  if (!isProcessData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a run`);
+  if (!isRunData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a run`);
   const data = runOf(found);
   if (data === undefined) {
     throw new SlctError("bad_request", `run ${state.ID} has ended: its result is kept, its journal is not`);
@@ -136,11 +136,11 @@ async function runningData(state: WholeState, coding: Coding): Promise<RunningDa
   throw new SlctError("bad_request", `${message} GET /state/{id}/journal as Journal`);
 }
 
-function choose(processes: readonly Runnable[], data: RunningData) {
+function choose(workflows: readonly Runnable[], data: RunningData) {
   try {
-    return new Registry(processes).find(data);
+    return new Registry(workflows).find(data);
   } catch (error) {
-    const [last] = processes.filter(({ name }) => name === data.process).slice(-1);
+    const [last] = workflows.filter(({ name }) => name === data.process).slice(-1);
     if (last === undefined || !isSlctError(error, "unknown_process")) {
       throw new SlctError("bad_request", `the state is that of a run of ${data.process}`, { cause: error });
     }

@@ -5,7 +5,7 @@ import type { Ending } from "../interpreter/for-worker.js";
 import type { Clock } from "../client/clock.js";
 import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
-import { ProcessLog, type Level } from "../workflow/log.js";
+import { RunLog, type Level } from "../workflow/log.js";
 import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject, type Noun } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";
@@ -102,8 +102,8 @@ export class Reports {
   }
 
   /** For the lines of user code. */
-  logOf(subject: Subject): ProcessLog {
-    return new ProcessLog((level, text, fields) => {
+  logOf(subject: Subject): RunLog {
+    return new RunLog((level, text, fields) => {
       writeTo(this.#logger, { level, text, subject, fields, isForeign: true }, this.#options.noun);
     });
   }
@@ -154,17 +154,17 @@ export class Reports {
 
   attempted(subject: Subject, attempted: Attempted): void {
     const { result, seconds, thrown, isLast, isExhausted } = attempted;
-    const { process, step = "" } = subject;
-    this.#metrics?.steps.add({ process, step, result }, seconds);
+    const { process: workflow, step = "" } = subject;
+    this.#metrics?.steps.add({ process: workflow, step, result }, seconds);
     this.observer?.attempted(subject, attempted);
     if (isLast) this.#lastErrors.set(subject, thrown);
     if (isLast || (result !== "retried" && result !== "failed")) return;
     if (isExhausted) {
       const text = `${nameOf(subject, this.#options.noun)} failed and has used up its attempts, so the run pauses`;
-      return this.#failure(`${process} step ${step} exhausted`, { level: "warn", subject, text, error: thrown });
+      return this.#failure(`${workflow} step ${step} exhausted`, { level: "warn", subject, text, error: thrown });
     }
     const text = `${nameOf(subject, this.#options.noun)} failed${result === "retried" ? " and will be tried again" : ""}`;
-    this.#failure(`${process} step ${step}`, { level: "warn", subject, text, error: thrown });
+    this.#failure(`${workflow} step ${step}`, { level: "warn", subject, text, error: thrown });
   }
 
   /** @param inboxes how many signals each has */

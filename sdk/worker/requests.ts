@@ -9,7 +9,10 @@ import type { StateOptions } from "../client/states.js";
 import type { Call, Once } from "../session/types.js";
 
 /** Answers the calls of a session. callback.ts has one that needs no endpoints. */
-export type Service = (call: Call, options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>) => unknown;
+export type SessionRequests = (
+  call: Call,
+  options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>,
+) => unknown;
 
 /** What a worker says of itself. */
 interface Self {
@@ -19,7 +22,7 @@ interface Self {
   readonly serves?: ReadonlyMap<string, readonly string[]>;
 }
 
-export function serviceOf(client: Client, leaseMs: number, { worker, serves }: Self = {}): Service {
+export function serviceOf(client: Client, leaseMs: number, { worker, serves }: Self = {}): SessionRequests {
   const session = randomHex(12);
   return (call, given) => {
     const { timeoutMs, waitMs } = call;

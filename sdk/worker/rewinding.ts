@@ -10,7 +10,7 @@ import { isEndChannel } from "../../protocol/names.js";
 import { caseOps } from "../../runs/format/operation.js";
 import { isOwedMark } from "../../runs/format/owed.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { callerEndedReason, letterOf, startSelect } from "../../runs/format/run.js";
+import { callerEndedReason, storedSignalOf, startSelect } from "../../runs/format/run.js";
 import type { Gaps, RunningData, StoredData } from "../../runs/format/run.js";
 import { interruption, startNow } from "../../runs/format/start.js";
 import { continueChildrenOf, type ChildrenOutcome } from "../client/repairs.js";
@@ -21,7 +21,7 @@ import { readResults } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
 import { isBreak, probeWayOut } from "./broken.js";
-import type { Holder } from "./lease-handle.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";
 import type { Runtime } from "./runtime.js";
 
@@ -32,21 +32,21 @@ import type { Runtime } from "./runtime.js";
 export async function completeRewind(
   state: StateOut,
   stored: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Patch> {
   // An interruption has come while the run waits for the end of a child. It must not overtake that.
   if (state.Selects.some(({ ID, Result }) => ID === startSelect && Result === undefined)) return {};
   const Selects = state.Selects.filter(({ ID }) => !ID.startsWith(inboxSelectPrefix));
-  const settings = await settingsFor({ ...state, Selects }, stored, holder, runtime);
+  const settings = await settingsFor({ ...state, Selects }, stored, lease, runtime);
   const probed = await probe(settings);
-  const coding = runtime.codingFor(holder);
+  const coding = runtime.codingFor(lease);
   const taken = await readResults(coding, state.Results.filter(isTakenSignal));
   const write = (data: RunningData) => rewritten(withSignals(data, taken, stored), settings.data.journal, coding);
-  const outcome = await childrenOf(state, probed, holder, runtime);
+  const outcome = await childrenOf(state, probed, lease, runtime);
   if ("children" in outcome) {
     const data = withoutGaps(probed, outcome.children);
-    const isNew = hasNewKeys(settings.data) && !settings.process.task;
+    const isNew = hasNewKeys(settings.data) && !settings.workflow.task;
     return { ...(await write(isNew ? withTimeOfRepair(data, state.UpdatedAt) : data)), ...resumed(state, stored) };
   }
   // The run keeps its gaps, so this is repeated. But its journal is settled now, so a reset can name a point there.
@@ -85,7 +85,7 @@ function withSignals(data: RunningData, taken: readonly ResultOut[], { gaps }: S
   const { ending = [], senders = [] } = gaps?.checks ?? {};
   const dropped = new Set([...ending, ...senders]);
   const all = [...(data.received ?? []), ...taken];
-  return { ...data, received: all.filter(({ Data }) => !dropped.has(letterOf(Data).from ?? "")) };
+  return { ...data, received: all.filter(({ Data }) => !dropped.has(storedSignalOf(Data).from ?? "")) };
 }
 
 /** An interruption that has come meanwhile fires again. While the run has waited for a child, it has lost that select. */
@@ -107,7 +107,7 @@ function allGoOn(probed: Run): Gaps["children"] {
 async function childrenOf(
   state: StateOut,
   probed: Run,
-  { client, signal }: Holder,
+  { client, signal }: LeaseHandle,
   { codecs }: Runtime,
 ): Promise<ChildrenOutcome | { readonly refusal: SlctError }> {
   const { data } = probed.origin;

@@ -12,7 +12,7 @@ import { queuesOf, type Implementation } from "../library/activity.js";
 import type { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
 import type { Interceptor } from "../workflow/interceptor.js";
-import { Experience } from "../session/worker-history.js";
+import { WorkerHistory } from "../session/worker-history.js";
 import type { RecentValues } from "../values/value-store.js";
 import type * as web from "../values/web.js";
 import type { Logger, Subject } from "./logger.js";
@@ -88,7 +88,7 @@ export class Runtime {
   >;
   readonly reports: Reports;
   readonly unread: Unread;
-  readonly experience = new Experience();
+  readonly experience = new WorkerHistory();
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
   readonly clock: Clock;
@@ -101,17 +101,17 @@ export class Runtime {
 
   /** @param worker the name under which it holds runs */
   constructor(options: RuntimeOptions, worker?: string) {
-    const processes = [...(options.workflows ?? []), ...(options.processes ?? [])];
+    const workflows = [...(options.workflows ?? []), ...(options.processes ?? [])];
     const { activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
-    this.registry = new Registry([...processes, ...queuesOf(activities)]);
+    this.registry = new Registry([...workflows, ...queuesOf(activities)]);
     this.codecs = codecList(options.codec);
-    this.#readBytesMax = readBytesMaxOf(processes);
+    this.#readBytesMax = readBytesMaxOf(workflows);
     const noun = options.workflows ? "run" : "process";
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock, noun });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
-    this.declarations = new Declarations(processes, activities, { warn: this.warn, interceptors });
+    this.declarations = new Declarations(workflows, activities, { warn: this.warn, interceptors });
     const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
     this.surroundings = {
       guard: watch,
@@ -126,7 +126,7 @@ export class Runtime {
     this.clock = clock;
     this.onLate = options.onLate ?? ((_, error) => this.warn(error.message));
     this.#keptMax = cached;
-    for (const one of [...processes, ...activities.map(({ activity }) => activity)])
+    for (const one of [...workflows, ...activities.map(({ activity }) => activity)])
       for (const warning of carriedBy(one)) this.warn(warning);
   }
 

@@ -98,7 +98,7 @@ export function serve(options: ServeOptions): Handler {
       const called = JSON.parse(body) as StateOut;
       if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
       const state = space.local(called);
-      if (client === undefined) return await answer(state, runtime, space);
+      if (client === undefined) return await respond(state, runtime, space);
       if (!isDeclared) await declare(client);
       const withinMs = durationMs(respondWithin);
       const driver = new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
@@ -114,7 +114,7 @@ export function serve(options: ServeOptions): Handler {
 }
 
 /** Sends the new state as the answer. */
-async function answer(state: StateOut, runtime: Runtime, space: Namespace): Promise<Response> {
+async function respond(state: StateOut, runtime: Runtime, space: Namespace): Promise<Response> {
   const call = new Callback(state);
   const driver = new Driver({ ...settings, newsAfterMs: Infinity }, runtime, call.service, undefined);
   driver.step({ kind: "called", state });

@@ -18,12 +18,12 @@ import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
 import { optionsOf } from "../values/start.js";
 import { waitsForUpgrade } from "./declarations.js";
-import type { Holder } from "./lease-handle.js";
+import type { LeaseHandle } from "./lease-handle.js";
 import type { Found } from "./registry.js";
 import type { Runtime } from "./runtime.js";
 
 /** Whether the cluster has limits in its engine. Undefined if that is not known: `serve` may have had no answer from it. */
-export function hasTakes(state: StateOut, { client }: Holder): boolean | undefined {
+export function hasTakes(state: StateOut, { client }: LeaseHandle): boolean | undefined {
   if (state.Places ?? state.ResumeOn) return true;
   return client?.clusterVersion === undefined ? undefined : has(client.clusterVersion, "takes");
 }
@@ -35,7 +35,7 @@ export function hasTakes(state: StateOut, { client }: Holder): boolean | undefin
 export async function admission(
   state: StateOut,
   stored: StoredData,
-  holder: Holder,
+  lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Admitted | undefined> {
   const mayDiffer =
@@ -44,36 +44,36 @@ export async function admission(
     factsOf(stored).isUnpinned ||
     isMovedUnstarted(stored, runtime);
   const isDue = wakeOf(state, stored) !== undefined && ((await runtime.declarations.isOverruled()) || mayDiffer);
-  const defined = isDue ? await definedFor(stored, holder, runtime) : { data: stored, needs: [] };
-  const isSupported = hasTakes(state, holder);
+  const defined = isDue ? await definedFor(stored, lease, runtime) : { data: stored, needs: [] };
+  const isSupported = hasTakes(state, lease);
   const decision = admit({ state, ...defined, options: isSupported ? defined.options : undefined });
   if (decision.kind === "admitted") return decision;
   if (isSupported === false && defined.needs.length > 0)
     throw new SlctError("unknown_process", waitsForUpgrade([workflowOf(stored)]));
   const { patch, data } = decision;
   try {
-    await holder.store(data ? { ...patch, Data: await write(runtime.codingFor(holder), data) } : patch);
+    await lease.store(data ? { ...patch, Data: await write(runtime.codingFor(lease), data) } : patch);
   } catch (error) {
     // The run was interrupted before it got its timeout.
     if (!isSlctError(error, "already_resolved")) throw error;
-    await holder.store({ Add: [startNow] });
+    await lease.store({ Add: [startNow] });
   }
   return undefined;
 }
 
-async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime): Promise<Omit<Arrival, "state">> {
+async function definedFor(stored: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<Omit<Arrival, "state">> {
   const accepted = await runtime.registry.acceptForLimits(stored);
   // The code fails a run with a wrong input.
   if (accepted === undefined) return { data: stored, needs: [] };
   const found = runtime.registry.find(readData(accepted));
-  const { process } = found;
-  const definition = process.task ? process.activityNamed?.(taskOf(accepted)?.activity ?? "") : process;
-  const task = process.task ? taskOf(accepted) : undefined;
-  const name = task ? { Activity: task.activity } : { Version: process.version };
-  const overruling = await runtime.declarations.overruling(holder.client, { Type: process.name, ...name });
-  const Limits = process.limits?.declared?.map(({ defined }) => defined) ?? [];
-  const fields = process.isHosted ? [...fieldsIn({ Limits }), ...(overruling ? fieldsIn(overruling) : [])] : [];
-  const data = await withFields(found, fields, runtime.codingFor(holder));
+  const { workflow } = found;
+  const definition = workflow.task ? workflow.activityNamed?.(taskOf(accepted)?.activity ?? "") : workflow;
+  const task = workflow.task ? taskOf(accepted) : undefined;
+  const name = task ? { Activity: task.activity } : { Version: workflow.version };
+  const overruling = await runtime.declarations.overruling(lease.client, { Type: workflow.name, ...name });
+  const Limits = workflow.limits?.declared?.map(({ defined }) => defined) ?? [];
+  const fields = workflow.isHosted ? [...fieldsIn({ Limits }), ...(overruling ? fieldsIn(overruling) : [])] : [];
+  const data = await withFields(found, fields, runtime.codingFor(lease));
   const own = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
   const input = task ? task.input : data.input;
   const needs = overruling ? (needsOf(overruling, input, own) ?? withStopped(own, overruling, input)) : own;
@@ -93,18 +93,22 @@ function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
 }
 
 /** A host does not read a large or encoded input, but limits read its fields. */
-async function withFields({ process, data }: Found, fields: readonly string[], coding: Coding): Promise<Found["data"]> {
+async function withFields(
+  { workflow, data }: Found,
+  fields: readonly string[],
+  coding: Coding,
+): Promise<Found["data"]> {
   const { input } = data;
   if (fields.length === 0) return data;
-  if (process.fieldsOf && isHidden(input)) return { ...data, input: await process.fieldsOf(input, fields) };
+  if (workflow.fieldsOf && isHidden(input)) return { ...data, input: await workflow.fieldsOf(input, fields) };
   if (!isReference(input)) return data;
   return { ...data, input: (await coding.store?.fields(input, fields, coding)) ?? input };
 }
 
 /** @throws SlctError `bug` if the function for a key or a weight throws */
-export function demandsOf({ process, data }: Found, { warn }: Runtime): readonly Demand[] {
+export function demandsOf({ workflow, data }: Found, { warn }: Runtime): readonly Demand[] {
   try {
-    const demands = process.limits?.(inputOf(data) as Json) ?? [];
+    const demands = workflow.limits?.(inputOf(data) as Json) ?? [];
     for (const warning of demands.flatMap(carriedBy)) warn(warning);
     return demands;
   } catch (error) {

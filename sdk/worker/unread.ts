@@ -16,7 +16,7 @@ const looksMax = 20;
 const periodMs = 10_000;
 /** Those runs do not keep their slot for it. */
 const laterMs = 100;
-const answerMsMax = 2000;
+const responseMsMax = 2000;
 
 export interface Ended {
   readonly subject: Subject;
@@ -42,24 +42,24 @@ export class Unread {
 
   /** To be called when the end is stored: from then on `tell` is refused. Never rejects. */
   async report(ended: Ended, client: Client | undefined): Promise<void> {
-    const { process } = ended.subject;
-    if (ended.hasInbox) this.#signalled.add(process);
-    if (this.#signalled.has(process)) return this.#look(ended, client);
+    const { process: workflow } = ended.subject;
+    if (ended.hasInbox) this.#signalled.add(workflow);
+    if (this.#signalled.has(workflow)) return this.#look(ended, client);
     const nowMs = this.#clock.now();
     if (nowMs >= this.#period.sinceMs + periodMs) this.#period = { sinceMs: nowMs, looks: 0 };
     if (++this.#period.looks <= looksMax) this.#clock.after(laterMs, () => void this.#look(ended, client));
   }
 
   async #look({ subject, received, names }: Ended, client: Client | undefined): Promise<void> {
-    const { processId: id, process } = subject;
+    const { processId: id, process: workflow } = subject;
     const prefix = inboxPrefix(id);
     const counts = new Map<string, number>();
     const add = (chan: string, count: number) => counts.set(chan, (counts.get(chan) ?? 0) + count);
     for (const { Op, Chan } of received) if (Op === 1 && isInboxOf(id, String(Chan))) add(String(Chan), 1);
-    const found = await client?.listChannels({ prefix, timeoutMs: answerMsMax }).catch(() => undefined);
+    const found = await client?.listChannels({ prefix, timeoutMs: responseMsMax }).catch(() => undefined);
     for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
     if (counts.size === 0) return;
-    this.#signalled.add(process);
+    this.#signalled.add(workflow);
     const inboxes = [...counts].map(([chan, count]) => `${count} in inbox ${inboxName(id, chan, names)}`);
     this.#reports.unread(subject, inboxes.join(", "));
   }

@@ -9,7 +9,7 @@ import { systemClock } from "../client/clock.js";
 import { workerHeader } from "../client/request.js";
 import { onMove, targetOf, type Target } from "../client/target.js";
 
-export interface Pulse {
+export interface WorkerHeartbeat {
   /** Resolves when the service knows the worker, or after a short time. */
   readonly begun: Promise<void>;
   stop(): void;
@@ -17,19 +17,23 @@ export interface Pulse {
 
 /** The part of a `Worker` of Node that is used. */
 interface Thread {
-  postMessage(order: PulseOrder): void;
+  postMessage(order: WorkerHeartbeatOrder): void;
   terminate(): unknown;
 }
 
 const beginMsMax = 1000;
-const source = `(${pulseThread.toString()})()`;
+const source = `(${workerHeartbeatThread.toString()})()`;
 
 /** The workers that have a pulse, each with the function that resolves its `begun`. */
 const beating = new Map<string, () => void>();
 let thread: Thread | undefined;
 
 /** @param warn is told if the thread fails */
-export function startPulse(client: Client, worker: string, warn: (message: string) => void): Pulse | undefined {
+export function startWorkerHeartbeat(
+  client: Client,
+  worker: string,
+  warn: (message: string) => void,
+): WorkerHeartbeat | undefined {
   const target = targetOf(client);
   if (target === undefined || (thread ??= startThread(warn)) === undefined) return undefined;
   const aim = () => {
@@ -71,7 +75,7 @@ function startThread(warn: (message: string) => void): Thread | undefined {
 }
 
 /** Begins the pulse of a worker; without a target, ends it. The thread sends `worker` back when a node has answered. */
-interface PulseOrder {
+interface WorkerHeartbeatOrder {
   readonly worker: string;
   readonly target?: Target;
 }
@@ -80,14 +84,14 @@ interface PulseOrder {
  * The program of the thread. It runs from its own source text, so that it needs no file after bundling. It must therefore use
  * nothing else of this module, and have no named functions: bundlers that keep names add a helper to those.
  */
-function pulseThread(): void {
+function workerHeartbeatThread(): void {
   const everyMs = 1000;
-  const answerMsMax = 5000;
+  const responseMsMax = 5000;
   const { process } = globalThis;
   const { parentPort } = process.getBuiltinModule("worker_threads");
   const timers = new Map<string, ReturnType<typeof setInterval>>();
 
-  parentPort?.on("message", ({ worker, target }: PulseOrder) => {
+  parentPort?.on("message", ({ worker, target }: WorkerHeartbeatOrder) => {
     clearInterval(timers.get(worker));
     timers.delete(worker);
     if (target === undefined) return;
@@ -95,26 +99,26 @@ function pulseThread(): void {
     let at = -1;
     let isFirst = true;
     /** The node that answered last. Each pulse clears it, so a node that is silent or refuses does not get the next one. */
-    let answering: number | undefined;
-    const pulse = {
+    let responding: number | undefined;
+    const workerHeartbeat = {
       send(triesLeft: number): void {
-        const own = (at = answering ?? (at + 1) % endpoints.length);
-        answering = undefined;
+        const own = (at = responding ?? (at + 1) % endpoints.length);
+        responding = undefined;
         const url = new URL(`${endpoints[own]}/pulse`);
         const http = process.getBuiltinModule(url.protocol === "https:" ? "https" : "http");
-        const signal = AbortSignal.timeout(answerMsMax);
+        const signal = AbortSignal.timeout(responseMsMax);
         const request = http.request(url, { method: "POST", headers, signal }, (response) => {
-          if (response.resume().statusCode === 200) answering = own;
+          if (response.resume().statusCode === 200) responding = own;
           if (isFirst) parentPort.postMessage(worker);
           isFirst = false;
         });
-        request.end().on("error", () => !signal.aborted && triesLeft > 1 && pulse.send(triesLeft - 1));
+        request.end().on("error", () => !signal.aborted && triesLeft > 1 && workerHeartbeat.send(triesLeft - 1));
       },
     };
     timers.set(
       worker,
-      setInterval(() => pulse.send(endpoints.length), everyMs),
+      setInterval(() => workerHeartbeat.send(endpoints.length), everyMs),
     );
-    pulse.send(endpoints.length);
+    workerHeartbeat.send(endpoints.length);
   });
 }

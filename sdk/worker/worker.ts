@@ -5,7 +5,7 @@ import { assemble, type Identity } from "./assemble.js";
 import { clientOf, uniqueName } from "./connection.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
-import { startPulse, type Pulse } from "./worker-heartbeat.js";
+import { startWorkerHeartbeat, type WorkerHeartbeat } from "./worker-heartbeat.js";
 import type { Runtime } from "./runtime.js";
 
 /** A running worker. Made by {@link worker}. */
@@ -25,13 +25,13 @@ export interface Worker {
  */
 export function worker(options: WorkerOptions): Worker {
   const client = clientOf(options);
-  const { hasPulse, ...settings } = settingsOf(options);
+  const { hasWorkerHeartbeat, ...settings } = settingsOf(options);
   if (client === undefined) throw new TypeError("a worker needs endpoints or a client");
-  const name = hasPulse ? uniqueName(options) : options.name;
-  let pulse: Pulse | undefined;
+  const name = hasWorkerHeartbeat ? uniqueName(options) : options.name;
+  let workerHeartbeat: WorkerHeartbeat | undefined;
   const identify = ({ warn }: Runtime): Identity => {
-    pulse = hasPulse ? startPulse(client, name as string, warn) : undefined;
-    return { worker: pulse ? name : options.name, hasOwnName: pulse !== undefined };
+    workerHeartbeat = hasWorkerHeartbeat ? startWorkerHeartbeat(client, name as string, warn) : undefined;
+    return { worker: workerHeartbeat ? name : options.name, hasOwnName: workerHeartbeat !== undefined };
   };
   const { runtime, driver, declaring } = assemble({ ...options, name }, { client, settings, identify });
   const started: Worker & Measured = {
@@ -41,13 +41,13 @@ export function worker(options: WorkerOptions): Worker {
     },
     stop: () => (declaring.stop(), driver.step({ kind: "stop" }), started.stopped),
     stopped: driver.stopped.then(() => {
-      pulse?.stop();
+      workerHeartbeat?.stop();
       runtime.reports.end(started);
     }),
   };
   runtime.reports.begin(started);
   // The first request leaves when the caller has the worker, when the service would notice a crash, and has its limits.
-  void Promise.all([pulse?.begun, declaring.begun]).then(() => driver.step({ kind: "start" }));
+  void Promise.all([workerHeartbeat?.begun, declaring.begun]).then(() => driver.step({ kind: "start" }));
   const { process } = globalThis as { process?: { once?: (signal: string, run: () => void) => void } };
   for (const signal of options.stopOn ?? []) process?.once?.(signal, () => void started.stop());
   return started;

@@ -3,7 +3,7 @@
  */
 import { beginSlot, brokenBy, failSlot, putOff } from "../interpreter/for-code.js";
 import type { WrittenError } from "../../runs/format/run.js";
-import { undoingText } from "../../runs/format/owed.js";
+import { compensatingText } from "../../runs/format/owed.js";
 import { readable, writeThrown } from "../values/frames.js";
 import type { Instance } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";
@@ -18,25 +18,25 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
   let slot = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
-    const { undo, scope, waiting = [] } = one;
+    const { undo: compensation, scope, waiting = [] } = one;
     const mark = beginSlot(run, ++slot, scope, waiting);
     if (mark) {
-      const begun = one.begun ?? (async () => undo())();
+      const begun = one.begun ?? (async () => compensation())();
       // Its next slot gets the error.
       begun.then(null, () => undefined);
       await instance.wait(mark);
-      queue.push({ undo, scope, begun, waiting: putOff(run, scope) });
+      queue.push({ undo: compensation, scope, begun, waiting: putOff(run, scope) });
       continue;
     }
     try {
-      await (one.begun ?? undo());
+      await (one.begun ?? compensation());
     } catch (caught) {
       const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
       if (instance.selectOfInvalid(thrown) !== undefined) return void instance.turns.break(bugOf(thrown));
       const error = writeThrown(thrown);
       failSlot(run, scope, error, causesOf(thrown));
-      if (messages.length < namedMax) messages.push(undoingText + error.message);
+      if (messages.length < namedMax) messages.push(compensatingText + error.message);
     }
   }
   instance.turns.end({ error: { ...first, message: first.message + messages.join("") } });

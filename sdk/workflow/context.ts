@@ -354,11 +354,11 @@ export interface ProcessContext {
   ): Promise<T> & Running<T>;
 
   /** Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run. */
-  spawn<Output, Input = never>(process: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
-  spawn<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
+  spawn<Output, Input = never>(workflow: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
+  spawn<Input, Output>(workflow: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
   /** Starts a child workflow or an activity, and waits for its result. */
-  call<Output, Input = never>(process: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Awaiting<Output>;
-  call<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
+  call<Output, Input = never>(workflow: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Awaiting<Output>;
+  call<Input, Output>(workflow: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
   /** The handle of the run with this ID, such as `order/17`. It has no types. */
   run(id: string): OtherRun<Json, Untyped>;
   /** The handle of the run of `workflow` with this key. */
@@ -418,7 +418,7 @@ export interface ProcessContext {
    * Registers a compensation, which executes if the run fails or is cancelled. Compensations execute in reverse order,
    * after all branches have stopped. It is refused in a loop.
    */
-  defer(undo: () => PromiseLike<unknown>): void;
+  defer(compensate: () => PromiseLike<unknown>): void;
   /** The identity of the run. */
   readonly info: ProcessInfo;
   /**

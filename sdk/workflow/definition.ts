@@ -2,13 +2,13 @@
  * Definition of a process: a name, a version, and an async function.
  */
 import type { Json } from "../../protocol/responses.js";
-import { checkProcessName, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import type { Requests, Signals } from "../values/shape.js";
 import type { Accepting } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
-import { processKinds } from "./options.js";
+import { definitionKinds } from "./options.js";
 
 /** The version of a process, how to take over earlier ones, and its limits. */
 export interface DefinitionOptions<Input>
@@ -107,7 +107,7 @@ export function process<Input = null, Output = void>(
   options: DefinitionOptions<Input>,
   run: ((p: ProcessContext, input: Input) => PromiseLike<Output>) & Accepting,
 ): ProcessDefinition<Input, Output> {
-  return define(name, options, run, processKinds);
+  return define(name, options, run, definitionKinds);
 }
 
 /** @param kinds the options that cause no warning */
@@ -117,7 +117,7 @@ export function define<Input, Output>(
   run: ProcessDefinition<Input, Output>["run"] & Accepting,
   kinds: KindsOf<DefinitionOptions<Input>>,
 ): ProcessDefinition<Input, Output> {
-  checkProcessName(name);
+  checkWorkflowName(name);
   const version = String(options.version);
   const { accepts } = run;
   const { migrate, timeout, priority, keep, requireCodec } = options;

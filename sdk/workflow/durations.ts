@@ -12,7 +12,7 @@ export function checkTimer({ run, settings }: Instance, duration: Duration | und
   const ambiguity = ambiguityOf(duration);
   if (ambiguity === undefined) return;
   if (hasBegunInThisRelease(run)) throw new RangeError(ambiguity);
-  settings.warn(`${run.origin.process.name}: ${ambiguity}. Runs that have begun still wait for minutes`);
+  settings.warn(`${run.origin.workflow.name}: ${ambiguity}. Runs that have begun still wait for minutes`);
 }
 
 /** Only since 0.5 the result of a step has its time. Waits and finished iterations do not tell which release has stored them. */

@@ -30,7 +30,7 @@ import type { Stored } from "../../runs/format/run.js";
 import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import { privateChannel, promiseChannel } from "../../protocol/names.js";
 import { caseOps } from "../../runs/format/operation.js";
-import { processId, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
@@ -42,14 +42,14 @@ import { spawnKinds } from "./options.js";
 import { childKey, childKeySeed, inRound, Random } from "../../runs/format/random.js";
 import { awaitable } from "./waiting.js";
 
-type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
+type OtherRunCalls = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
 type Failed = Extract<Settled<never>, { ok: false }>;
 type Channels = Pick<ProcessContext, "chan" | "make" | "close" | "promise" | "resolve" | "reject">;
 
 function begin<Input, Output>(
   scope: Scope,
   instance: Instance,
-  process: ProcessRef<Input, Output> & MessageRef,
+  workflow: ProcessRef<Input, Output> & MessageRef,
   input: Input | undefined,
   options: SpawnOptions = {},
   callers: readonly string[] = [],
@@ -57,44 +57,44 @@ function begin<Input, Output>(
   const { run, values, settings } = instance;
   const { id: key, keys } = options;
   const { seed, retried, childKeys } = run.data;
-  for (const warning of warningsAbout(`the start of ${process.name}`, options, spawnKinds)) settings.warn(warning);
-  for (const warning of carriedBy(process)) settings.warn(warning);
-  const prefix = key === undefined ? undefined : process.to?.prefix;
+  for (const warning of warningsAbout(`the start of ${workflow.name}`, options, spawnKinds)) settings.warn(warning);
+  for (const warning of carriedBy(workflow)) settings.warn(warning);
+  const prefix = key === undefined ? undefined : workflow.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
-    processId(process.name, key ?? childKey(seed, op, round), before);
-  const is = labelOf({ kind: "spawn", name: process.name });
+    runIdOf(workflow.name, key ?? childKey(seed, op, round), before);
+  const is = labelOf({ kind: "spawn", name: workflow.name });
   // A rewind notes the keys of a task without knowing whether the code gives its own.
-  const ownKeys = "activity" in process ? keys : undefined;
+  const ownKeys = "activity" in workflow ? keys : undefined;
   const { messageSeed } = instance;
   const derivedKeys = ({ data, op }: KeySource) => childKeySeed(data.seed, keyName(data, { op, is }), retried?.keys);
   const keysOf = (op: string) =>
     ownKeys ?? childKeys?.[op]?.seed ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
-  const own = values.input(input, process.to !== undefined);
+  const own = values.input(input, workflow.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.
-  const spawn = newSpawn(process, "", newData(process, "", own), Object.assign({}, options, { headers }));
+  const spawn = newSpawn(workflow, "", newData(workflow, "", own), Object.assign({}, options, { headers }));
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
     const data = Object.assign({}, spawn.data, {
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
       ...(childKeys?.[op]?.below && { childKeys: childKeys[op].below }),
       ...(callers.length > 0 && { callers }),
-      ...(key !== undefined && !process.task && (retried ?? run.data.mayRepeat) && { mayRepeat: true as const }),
+      ...(key !== undefined && !workflow.task && (retried ?? run.data.mayRepeat) && { mayRepeat: true as const }),
       // An object outlives the message that has made it.
-      ...(!("eager" in process) && { parent: settings.id }),
+      ...(!("eager" in workflow) && { parent: settings.id }),
       ...(scope.inLoop && { inLoop: { op, ...(key !== undefined && { isNamed: true as const }) } }),
     });
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };
   // A replay can have another reference for the same input, or the input itself.
-  const isComparable = !isKeptReference(own) && !process.isRecorded;
+  const isComparable = !isKeptReference(own) && !workflow.isRecorded;
   const given = isComparable && `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
   const notes = {
     ...(given && { given }),
     ...(prefix && { keyed: true as const }),
     ...(retried && { round: retried.round }),
   };
-  const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
+  const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: workflow.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);
   use(run, scope, op, id);
   if (key !== undefined) noteNamed(run, id);
@@ -106,7 +106,7 @@ function begin<Input, Output>(
   };
 }
 
-export function processes(scope: Scope, instance: Instance): Processes {
+export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
   const { run } = instance;
   const { callers: waiting, retried } = run.data;
 
@@ -117,26 +117,26 @@ export function processes(scope: Scope, instance: Instance): Processes {
       bind(run, id, undefined);
       const message = `${name} gave no result within ${durationText(within)}: does a worker serve it?`;
       // A loop may run in the scope of the call by now.
-      unlessClosed(() => close(newScope(op, scope.thread, scope), instance, cancelChannel(id), message));
+      unlessClosed(() => close(newScope(op, scope.branch, scope), instance, cancelChannel(id), message));
       const details = { Kind: "call", Details: null };
       return { ok: false, error: new Failure(message, { code: "timeout", details, maybeDone: true }) };
     },
   });
 
   return {
-    spawn: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
-      const { id, result, keys } = begin(scope, instance, process, input, options);
-      if (!run.bound.has(id)) bind(run, id, spawnsOf(scope));
+    spawn: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+      const { id, result, keys } = begin(scope, instance, workflow, input, options);
+      if (!run.ownedChildren.has(id)) bind(run, id, spawnsOf(scope));
       return { id, result, keys };
     },
-    call: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
-      const { id, op, result } = begin(scope, instance, process, input, options, instance.callers ?? waiting);
-      const warning = deadlockWarning(instance.settings.process.limits, (process as Partial<AnyProcess>).limits);
+    call: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+      const { id, op, result } = begin(scope, instance, workflow, input, options, instance.callers ?? waiting);
+      const warning = deadlockWarning(instance.settings.workflow.limits, (workflow as Partial<AnyProcess>).limits);
       if (warning) instance.settings.warn(warning);
-      if (process.bound ?? isInPart(scope)) bind(run, id, op);
-      if (process.within === undefined) return result;
+      if (workflow.bound ?? isInPart(scope)) bind(run, id, op);
+      if (workflow.within === undefined) return result;
       const unbind = () => bind(run, id, undefined);
-      return awaiting(scope, instance, resultOfRun(id, "spawned"), unbind, giveUp(process, id, op));
+      return awaiting(scope, instance, resultOfRun(id, "spawned"), unbind, giveUp(workflow, id, op));
     },
     result: (id) => awaiting(scope, instance, resultOfRun(id, "unread")),
     cancel: (id, reason = null) => {

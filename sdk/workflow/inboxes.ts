@@ -7,7 +7,7 @@ import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
 import { delivery, endedError, topicName, type Topic } from "../values/topics.js";
-import { lettersMax, type Letter, type ProcessHeaders, type Stored } from "../../runs/format/run.js";
+import { unreadSignalsMax, type StoredSignal, type ProcessHeaders, type Stored } from "../../runs/format/run.js";
 import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { signalOf } from "../values/shape.js";
@@ -20,15 +20,15 @@ import { awaitable, selectIn, synchronous } from "./waiting.js";
 
 export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, "inbox" | "tell"> {
   const { run, values, settings } = instance;
-  const { id, process } = settings;
+  const { id, workflow } = settings;
   return {
     inbox: <T>(given: Topic<never, T>) => {
       const name = topicName(given);
-      const topic = typeof given === "string" ? (signalOf(process, name) as Topic<never, T>) : given;
+      const topic = typeof given === "string" ? (signalOf(workflow, name) as Topic<never, T>) : given;
       instance.hasInbox = true;
       noteInbox(run, inboxChannel(id, name), name);
       const read = (result: ResultOut) => {
-        const { stored, headers } = openLetter(instance, name, result);
+        const { stored, headers } = openStoredSignal(instance, name, result);
         const value = validateStored(topic, stored);
         if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, headers }));
         return { ok: true as const, value, headers };
@@ -41,7 +41,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
       noteInbox(run, Chan, topicName(topic));
       const stored = values.message(given ?? null, "a signal");
       synchronous(validateStored(topic, stored), `tell ${Chan}`);
-      const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
+      const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
       const cases = delivery(to, Chan, { from: id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) });
       const outcome = await selectIn(scope, instance, cases, { choice: "order" });
@@ -51,14 +51,14 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
 }
 
 /** Reads a signal or a request that a select has received, and shows it to the interceptors. @throws SlctError `closed` */
-export function openLetter(
+export function openStoredSignal(
   { run, values, settings: { id, interceptors } }: Instance,
   name: string,
   { Ok, Data }: ResultOut,
 ): { readonly stored: Stored; readonly headers: ProcessHeaders } {
   if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
-  const { headers = {}, ...letter } = (Data ?? {}) as unknown as Letter;
-  const stored = values.visible(letter);
+  const { headers = {}, ...storedSignal } = (Data ?? {}) as unknown as StoredSignal;
+  const stored = values.visible(storedSignal);
   const input = restore(stored);
   for (const one of run.isReplay ? [] : interceptors)
     unwatched(() => one.message?.({ id, name, input, headers }, { headers: run.headers }));

@@ -112,7 +112,7 @@ interface Waiter {
   readonly code: StepCode | undefined;
 }
 
-interface ThreadError {
+interface BranchError {
   readonly error: unknown;
   readonly isAwaited: () => boolean;
   readonly handle: Instance["onError"];
@@ -152,7 +152,7 @@ export class Instance {
   /** Weak, so that these go when the interpreter drops a record. */
   readonly #waiters = new WeakMap<Open, Waiter>();
   readonly #controllers = new WeakMap<Cancellation, AbortController>();
-  #threadErrors: ThreadError[] = [];
+  #branchErrors: BranchError[] = [];
 
   constructor(settings: Settings) {
     this.settings = settings;
@@ -179,7 +179,7 @@ export class Instance {
       throwsInstead(this.run, scope, { ...named, kind: operation.kind }, mismatch?.recorded)
     )
       // A host passes only its own errors on to the code.
-      throw this.settings.process.isHosted
+      throw this.settings.workflow.isHosted
         ? new SlctError("not_durable", probeText, { details: { AsBug: true } })
         : new Error(probeText);
     if (mismatch) throw this.turns.mismatch(mismatch);
@@ -193,7 +193,7 @@ export class Instance {
   ): Promise<JournalEntry> {
     if (mustStop(this.run, scope)) return never();
     const open: OpenSelect = { kind: "select", ...this.name(scope, { kind: "select", cases }), cases, choice };
-    tell(this.run, scope.thread);
+    tell(this.run, scope.branch);
     const answer = this.wait(open);
     onOpen(open);
     return answer;
@@ -207,7 +207,7 @@ export class Instance {
   ): Promise<Json | undefined> {
     if (mustStop(this.run, scope)) return never();
     const named = this.name(scope, { kind: "step", name }, { code: run });
-    tell(this.run, scope.thread);
+    tell(this.run, scope.branch);
     const open = newStep(this.run, named, name, options.retry ?? {});
     const entry = await this.wait(open, { run, options });
     try {
@@ -304,21 +304,21 @@ export class Instance {
   go<T>(run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
     let isAwaited = false;
     const handle = this.onError;
-    const thread = (async () => run())();
-    thread.catch((error: unknown) => {
-      if (!isCancelled()) this.#threadErrors.push({ error, isAwaited: () => isAwaited, handle });
+    const branch = (async () => run())();
+    branch.catch((error: unknown) => {
+      if (!isCancelled()) this.#branchErrors.push({ error, isAwaited: () => isAwaited, handle });
     });
     return {
       then: (onValue, onError) => {
         isAwaited = true;
-        return thread.then(onValue, onError);
+        return branch.then(onValue, onError);
       },
     };
   }
 
   /** Takes the first error of a thread that nobody awaits. The others are dropped. */
-  takeError(): ThreadError | undefined {
-    return this.#threadErrors.splice(0).find(({ isAwaited }) => !isAwaited());
+  takeError(): BranchError | undefined {
+    return this.#branchErrors.splice(0).find(({ isAwaited }) => !isAwaited());
   }
 
   /** Called at the end of a turn. A send that is still unused most likely lacks an `await`. */
@@ -328,7 +328,7 @@ export class Instance {
     const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
     for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
     this.newSteps.length = 0;
-    for (const text of this.run.warnings) warn(`run ${id}: ${text}`, `${this.settings.process.name} ${text}`);
+    for (const text of this.run.warnings) warn(`run ${id}: ${text}`, `${this.settings.workflow.name} ${text}`);
     this.run.warnings.clear();
     if (unused.length > unusedMax) this.unusedSends.clear();
   }

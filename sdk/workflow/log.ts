@@ -26,7 +26,7 @@ function logOf(write: Write): Log {
 const writtenMax = 1000;
 
 /** Leaves out the lines that the code of a process has written before, in an earlier run. */
-export class ProcessLog {
+export class RunLog {
   readonly lines: Log = logOf((...line) => this.#put(...line));
   readonly #write: Write;
   #isReplaying = false;

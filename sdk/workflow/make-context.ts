@@ -33,7 +33,7 @@ import { withGetter } from "../values/getter.js";
 import { slipsOf, type Kinds } from "../values/options.js";
 import { causedBy } from "./thrown.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
-import { channels, processes } from "./effects.js";
+import { channels, otherRunCalls } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
@@ -49,7 +49,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
   const p: Omit<OwnContext, "signal"> = {
     now: () => readClock(run, scope),
     ...waiting(scope, instance),
-    ...processes(scope, instance),
+    ...otherRunCalls(scope, instance),
     ...channels(scope, instance),
     ...inboxes(scope, instance),
     request: (name) => request(scope, instance, name),
@@ -60,13 +60,13 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     since: (version) => since(scope, instance, String(version)),
     done: <R>(value?: R) => loopDone(value as R),
     vars: run.vars,
-    defer: (undo) => {
+    defer: (compensation) => {
       instance.turns.admit("p.defer");
       if (scope.inLoop)
         throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
       const { epoch = 0 } = epochOf(run, scope);
       if (epoch < (run.data.defersFrom ?? 0)) return;
-      instance.compensations.push({ undo, scope });
+      instance.compensations.push({ undo: compensation, scope });
       step(run, { kind: "deferred" });
     },
     headers: run.headers,
@@ -79,15 +79,15 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     accept: (schema, message) => instance.accept(schema, message, lastOp(scope)),
   };
   return withGetter(p, "signal", () => {
-    notice(scope.thread, scope.thread.cancellation);
-    return instance.signalOf(scope.thread.cancellation);
+    notice(scope.branch, scope.branch.cancellation);
+    return instance.signalOf(scope.branch.cancellation);
   });
 }
 
 /** The function that starts a branch of `scope`. */
 function branching(scope: Scope, instance: Instance) {
   const { run } = instance;
-  const { thread: outer } = scope;
+  const { branch: outer } = scope;
   return <T>(
     kind: "go" | "scope" | "map",
     part: Cancellation,
@@ -95,20 +95,20 @@ function branching(scope: Scope, instance: Instance) {
     given?: string,
   ) => {
     const { op, is } = instance.name(scope, { kind }, { given });
-    const own = newScope(op, part.newThread(), scope);
+    const own = newScope(op, part.newBranch(), scope);
     const isLate = part.reason !== undefined;
-    const isCancelled = () => !isLate && part.tellsLater && own.thread.knowsOfEnd;
-    const thread = instance.go(() => code(makeContext(own, instance), own), isCancelled);
+    const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
+    const branch = instance.go(() => code(makeContext(own, instance), own), isCancelled);
     // An error of a cancelled thread tells the one that awaits it.
-    const then: typeof thread.then = (onValue, onError) =>
-      thread.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
+    const then: typeof branch.then = (onValue, onError) =>
+      branch.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
     return running<T, PromiseLike<T>>({ then }, { op, is }, () => endScope(run, own, true));
   };
 }
 
 function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
   const { run } = instance;
-  const { thread: outer } = scope;
+  const { branch: outer } = scope;
 
   const begin = branching(scope, instance);
 
@@ -163,13 +163,13 @@ function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
     check(instance, "p.map", options, mapKinds);
     const fingerprint = fingerprintOf(items);
     const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
-    const part = scope.thread.cancellation.part(false);
+    const part = scope.branch.cancellation.part(false);
     const runAll = async (_: ProcessContext, own: Scope) => {
       try {
-        tell(instance.run, scope.thread);
+        tell(instance.run, scope.branch);
         return await runMap(own, instance, { total: items.length, concurrency, fingerprint, runItem });
       } finally {
-        scope.thread.cancellation.leave(part);
+        scope.branch.cancellation.leave(part);
       }
     };
     return branching(scope, instance)("map", part, runAll, fingerprint);
@@ -178,7 +178,7 @@ function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
 
 /** The name of a step may have a number or an ID, so `what` does not count for whether a warning is new. */
 function check({ settings }: Instance, what: string, options: unknown, kinds: Kinds): void {
-  const { name } = settings.process;
+  const { name } = settings.workflow;
   for (const { text } of slipsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
 }
 
@@ -195,7 +195,7 @@ function chance(scope: Scope, instance: Instance): Pick<ProcessContext, "random"
 }
 
 function since(scope: Scope, { run, turns, settings }: Instance, version: string): boolean {
-  const { name, version: own } = settings.process;
+  const { name, version: own } = settings.workflow;
   const label = `p.since(${version})`;
   turns.admit(label);
   // Runs would take the new way now, and be sent the old way when they move to that version.
@@ -211,7 +211,7 @@ function since(scope: Scope, { run, turns, settings }: Instance, version: string
 function infoOf(instance: Instance): ProcessInfo {
   const {
     id,
-    process: { name, version },
+    workflow: { name, version },
   } = instance.settings;
   const start = instance.run.journal.get(startSelect);
   const startedAt = readAs(start, "wait")?.firedAt ?? 0;

@@ -76,7 +76,7 @@ type Outcome<R> = { readonly results: R[] } | { readonly error: unknown };
 /** After a failure it waits for the running items, so that their results are kept and no compensation runs beside them. */
 function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (outcome: Outcome<R>) => void): void {
   const { scope, counts } = map;
-  const { cancellation } = scope.thread;
+  const { cancellation } = scope.branch;
   const results = new Array<R>(counts.total);
   const errors: unknown[] = [];
   let aborted: readonly string[] = [];
@@ -99,7 +99,7 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
   const runItem = async () => {
     const index = scope.count++;
     counts.running += 1;
-    const item = newScope(lastOp(scope), cancellation.newThread(), scope);
+    const item = newScope(lastOp(scope), cancellation.newBranch(), scope);
     const code = async () => mapping.runItem(index, item);
     try {
       results[index] = await code();
@@ -117,15 +117,15 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
 }
 
 /** Cancels the running items, unless they compensate. @returns their open operations */
-function stopItems({ path, thread }: Scope, instance: Instance): string[] {
-  if (isUndoing(instance)) return [];
+function stopItems({ path, branch }: Scope, instance: Instance): string[] {
+  if (isCompensating(instance)) return [];
   const open = Array.from(instance.run.open.values(), ({ op }) => op).filter((op) => op.startsWith(`${path}.`));
   const reason = new Failure("another item of p.map has failed", { code: "cancelled" });
-  instance.interrupt(thread.cancellation.begin(reason, true), reason);
+  instance.interrupt(branch.cancellation.begin(reason, true), reason);
   return open;
 }
 
-function isUndoing({ run }: Instance): boolean {
+function isCompensating({ run }: Instance): boolean {
   return run.phase.is === "undoing";
 }
 

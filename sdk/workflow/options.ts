@@ -40,7 +40,7 @@ export const limitOptionKinds = {
 };
 
 export const objectKinds = { version, migrate: callable, requireCodec: flag, idempotencyKeys };
-export const processKinds = {
+export const definitionKinds = {
   version,
   migrate: either(flag, callable),
   ...limitOptionKinds,
@@ -53,7 +53,7 @@ export const processKinds = {
 
 /** workflow.ts throws for a signal or a request without a schema. */
 export const workflowKinds = {
-  ...processKinds,
+  ...definitionKinds,
   ...{ signals: anything, requests: anything, vars: schema, labels: listOf("names of variables", text) },
 };
 

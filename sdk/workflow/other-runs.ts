@@ -3,22 +3,22 @@
  */
 import { lastOp, use, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
-import { answerIn, askWaitMs, endedText, notTakenText, type Question } from "../../runs/format/ask.js";
+import { replyIn, askWaitMs, endedText, notTakenText, type Question } from "../../runs/format/ask.js";
 import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
-import { answerChannel, requestChannel } from "../../protocol/names.js";
+import { replyChannel, requestChannel } from "../../protocol/names.js";
 import { inRound } from "../../runs/format/random.js";
 import { after, recv, send, type Case } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { Failure, readError, SlctError } from "../values/errors.js";
 import { restore } from "../values/json.js";
-import { processId } from "../values/reference.js";
+import { runIdOf } from "../values/reference.js";
 import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
 import { endedError, topicName, type Topic } from "../values/topics.js";
 import type { OtherRun } from "./context.js";
-import { processes, resultOfRun, secret } from "./effects.js";
+import { otherRunCalls, resultOfRun, secret } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf } from "./thrown.js";
@@ -30,14 +30,14 @@ export function otherRun(
   workflow: WorkflowRef<never, unknown> | string,
   key = "",
 ): OtherRun<unknown, Untyped> {
-  const [id, declared] = typeof workflow === "string" ? [workflow, {}] : [processId(workflow.name, key), workflow];
+  const [id, declared] = typeof workflow === "string" ? [workflow, {}] : [runIdOf(workflow.name, key), workflow];
   return {
     id,
     tell: (name, value) => inboxes(scope, instance).tell(id, signalOf(declared, name), value),
     ask: (name, value, { wait = askWaitMs } = {}) =>
       ask(scope, instance, { to: id, topic: requestOf(declared, name, "input"), value, wait }) as Promise<never>,
-    result: () => processes(scope, instance).result(id),
-    cancel: (reason) => processes(scope, instance).cancel(id, reason),
+    result: () => otherRunCalls(scope, instance).result(id),
+    cancel: (reason) => otherRunCalls(scope, instance).cancel(id, reason),
   };
 }
 
@@ -66,17 +66,17 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);
   const late = failing(timer, () => new SlctError("not_ready", notTakenText(to, name), { status: 409 }));
   const sent = withTime(send(Chan, question));
-  use(run, scope, op, answerChannel(to, reply));
+  use(run, scope, op, replyChannel(to, reply));
   const offered = selectIn(scope, instance, { ended, sent, late }, { choice: "order" });
   const offerOp = lastOp(scope);
   const offer = await offered;
   if (offer.tag !== "sent") throw offer.error;
 
   const read = ({ Data }: ResultOut): { readonly error: Error } | { readonly value: unknown } => {
-    const answer = answerIn(Data);
+    const answer = replyIn(Data);
     return "why" in answer ? { error: rejectionError(answer) } : { value: restore(values.visible(answer)) };
   };
-  const answered = { ...recv(answerChannel(to, reply)), read };
+  const answered = { ...recv(replyChannel(to, reply)), read };
   const readEnd = (result: ResultOut) =>
     isGoneResult(result.Data, to) ? { error: readError(result.Data.error) } : ended.read(result);
   const over = { ...resultOfRun(to, offer.takenAt), read: readEnd };

@@ -47,7 +47,7 @@ export function withdrawAfterRace(race: Race, run: Run): boolean {
   const { op, open, scope } = race;
   race.lost += 1;
   if (op === undefined || open === undefined || race.lost < race.listeners || !takesValue(run, open)) return false;
-  const again = newScope(`${op}.0.0`, scope.thread, scope);
+  const again = newScope(`${op}.0.0`, scope.branch, scope);
   again.count = race.lost - 1;
   if (!withdrawLoser(run, open, `${again.path}.${race.lost}`)) return false;
   race.scope = again;

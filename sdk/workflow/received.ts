@@ -97,7 +97,7 @@ export async function recorded<T>(
  */
 function noted(scope: Scope, instance: Instance, { chan }: Received<unknown>, error: object): unknown {
   const { run, schemaErrors, settings } = instance;
-  const mayRefuse = settings.process.isWorkflow ?? isInboxOf(settings.id, String(chan));
+  const mayRefuse = settings.workflow.isWorkflow ?? isInboxOf(settings.id, String(chan));
   // A value that a replay finds invalid was valid once, and the code has gone on with it.
   if (mayRefuse && !run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
   return error;
@@ -129,11 +129,11 @@ export async function screened<T>(
   }
 }
 
-function warnOfRefusal({ run, settings: { id, process, warn } }: Instance, op: string): void {
+function warnOfRefusal({ run, settings: { id, workflow, warn } }: Instance, op: string): void {
   const refusal = readAs(run.journal.get(op), "wait")?.refusal;
   if (run.isReplay || refusal === undefined) return;
   const { message } = refusal;
   unwatched(() =>
-    warn(`run ${id} has refused a value, and waits for the next one: ${message}`, `${process.name} ${message}`),
+    warn(`run ${id} has refused a value, and waits for the next one: ${message}`, `${workflow.name} ${message}`),
   );
 }

@@ -4,7 +4,7 @@
  */
 import { operationAhead, type Scope } from "../interpreter/for-code.js";
 import { caseOps } from "../../runs/format/operation.js";
-import { processes } from "./effects.js";
+import { otherRunCalls } from "./effects.js";
 import type { Instance, Recorded } from "./instance.js";
 
 export function recorded(scope: Scope, instance: Instance): Recorded {
@@ -27,7 +27,7 @@ export function recorded(scope: Scope, instance: Instance): Recorded {
         isRecorded: true,
         ...(within !== undefined && { within }),
       } as const;
-      return processes(scope, instance).call(called, null);
+      return otherRunCalls(scope, instance).call(called, null);
     },
   };
 }

@@ -3,8 +3,8 @@
  */
 import { newScope, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
-import { rejection, replyKeyIn, type Answer } from "../../runs/format/ask.js";
-import { answerChannel, requestChannel } from "../../protocol/names.js";
+import { rejection, replyKeyIn, type AskReply } from "../../runs/format/ask.js";
+import { replyChannel, requestChannel } from "../../protocol/names.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { recv } from "../values/cases.js";
@@ -12,7 +12,7 @@ import { checked, validate, validateStored, type StandardSchema } from "../value
 import { requestOf } from "../values/shape.js";
 import type { Asked, Requested } from "./context.js";
 import { unlessClosed } from "./effects.js";
-import { openLetter } from "./inboxes.js";
+import { openStoredSignal } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { screening } from "./received.js";
 import { awaitable } from "./waiting.js";
@@ -28,19 +28,19 @@ const hasCaller: StandardSchema = {
 
 /** @throws TypeError if the workflow does not declare the request */
 export function request(scope: Scope, instance: Instance, name: string): Requested<unknown, unknown> {
-  const { id, process } = instance.settings;
-  const input = requestOf(process, name, "input");
-  if (input === name && !process.isHosted)
-    throw new TypeError(`p.request: declare ${name} in the option requests of ${process.name}`);
+  const { id, workflow } = instance.settings;
+  const input = requestOf(workflow, name, "input");
+  if (input === name && !workflow.isHosted)
+    throw new TypeError(`p.request: declare ${name} in the option requests of ${workflow.name}`);
 
   const read = (result: ResultOut): Asked<unknown, unknown> => {
-    const { stored, headers } = openLetter(instance, name, result);
+    const { stored, headers } = openStoredSignal(instance, name, result);
     void checked(hasCaller, replyKeyIn(result.Data), { what: `the request ${name}` });
     const value = settled(validateStored(input, stored), name);
     const answer = answering(scope, instance, name, result);
     const unanswered = `An iteration of ${id} has ended without an answer to the request ${name}.`;
     instance.unanswered.set(result.Select, (hasThrown) => answer(() => rejection("unanswered", unanswered), hasThrown));
-    const valueOf = (given: unknown) => settled(validate(requestOf(process, name, "output"), given), name);
+    const valueOf = (given: unknown) => settled(validate(requestOf(workflow, name, "output"), given), name);
     return {
       ok: true,
       value,
@@ -71,10 +71,10 @@ export function endRequests({ unanswered }: Instance, iteration: Scope, { hasThr
 function answering(scope: Scope, instance: Instance, name: string, result: ResultOut) {
   const key = replyKeyIn(result.Data);
   // The answer is numbered below its select, so the code can give it at any place.
-  const own = newScope(`${result.Select}.2`, scope.thread, scope);
-  return (make: () => Answer, unlessFailed = false): void => {
+  const own = newScope(`${result.Select}.2`, scope.branch, scope);
+  return (make: () => AskReply, unlessFailed = false): void => {
     if (key === undefined || own.count > 0) return;
-    const Chan = answerChannel(instance.settings.id, key);
+    const Chan = replyChannel(instance.settings.id, key);
     // A replay does not check the answer again, because schemas change.
     const Value = instance.run.journal.get(`${own.path}.1`) ? undefined : make();
     const answer = { name, ...(Value && "why" in Value && { error: shortError(Value.error) }) };

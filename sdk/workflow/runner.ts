@@ -44,7 +44,7 @@ export class Runner {
   readonly instance: Instance;
   /** What has ended a probe for the way out of a bug. */
   thrown: { readonly isOwn: boolean; readonly causes: readonly string[] } | undefined;
-  #beginUndo: () => void = () => undefined;
+  #beginCompensation: () => void = () => undefined;
 
   private constructor(settings: Settings) {
     this.instance = new Instance(settings);
@@ -124,7 +124,7 @@ export class Runner {
     try {
       return notesOf(this.instance.codeOf(open), result);
     } catch (error) {
-      const { text, key } = notesWarning(settings.process, { label: open.is, reason: writeError(error).message });
+      const { text, key } = notesWarning(settings.workflow, { label: open.is, reason: writeError(error).message });
       settings.warn(text, key);
       return undefined;
     }
@@ -161,24 +161,24 @@ export class Runner {
       case "cancel":
         return this.instance.cancel(turn.aborted, turn.error);
       case "undo":
-        return this.#beginUndo();
+        return this.#beginCompensation();
     }
   }
 
   #launch(): void {
     const { run, instance } = this;
-    const { id, process, interceptors } = instance.settings;
+    const { id, workflow, interceptors } = instance.settings;
     const p = makeContext(run.main, instance);
     // A replay shows that an input from code was right, also if the schema has changed. A task checks it in its step.
-    const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !process.task);
-    const schema = mustAccept ? process.accepts : undefined;
+    const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !workflow.task);
+    const schema = mustAccept ? workflow.accepts : undefined;
     // A message leaves its input to the object.
-    if (schema === undefined && (!isBuiltIn(process) || process.task)) step(run, { kind: "accepted" });
+    if (schema === undefined && (!isBuiltIn(workflow) || workflow.task)) step(run, { kind: "accepted" });
     void this.#main(async () => {
       if (schema) await instance.accept(schema, run.data);
       const input = inputOf(run.data) as never;
-      const call = { id, name: process.name, input, p, headers: run.headers, isReplay: run.isReplay };
-      return intercept(isBuiltIn(process) ? [] : interceptors, "process", call, () => process.run(p, input));
+      const call = { id, name: workflow.name, input, p, headers: run.headers, isReplay: run.isReplay };
+      return intercept(isBuiltIn(workflow) ? [] : interceptors, "process", call, () => workflow.run(p, input));
     });
   }
 
@@ -204,7 +204,7 @@ export class Runner {
     const written = writeThrown(error);
     step(run, { kind: "threw", isMain, message: written.message, causes: causesOf(error) });
     if (!isFirst) return;
-    if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginUndo = resolve));
+    if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginCompensation = resolve));
     await compensate(instance, written);
   }
 
@@ -218,7 +218,7 @@ export class Runner {
   /** An object checks its variables itself, and fails only the message. */
   #checkVars(): void {
     const { run, turns, values } = this.instance;
-    if (run.isReplay || brokenBy(run) || isBuiltIn(run.origin.process)) return;
+    if (run.isReplay || brokenBy(run) || isBuiltIn(run.origin.workflow)) return;
     try {
       values.checkVars(run.vars);
     } catch (cause) {

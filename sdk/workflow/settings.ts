@@ -6,10 +6,10 @@ import type { SlctError } from "../values/errors.js";
 import type { AnyProcess } from "./definition.js";
 import type { Guard } from "./guard.js";
 import type { Interceptor } from "./interceptor.js";
-import type { ProcessLog } from "./log.js";
+import type { RunLog } from "./log.js";
 
 export interface Settings extends Origin {
-  readonly process: AnyProcess;
+  readonly workflow: AnyProcess;
   readonly guard: Guard | undefined;
   /** A codec covers all values, so the library shows none in variables. */
   readonly coversAll?: boolean;
@@ -17,7 +17,7 @@ export interface Settings extends Origin {
   readonly isEncoded: boolean;
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
-  readonly log: ProcessLog;
+  readonly log: RunLog;
   /** The clock of the worker. The code sees only what the journal notes of it. */
   readonly nowMs: () => number;
   /** How long code may await something that is not an operation, ms. */

@@ -63,12 +63,12 @@ const warnedSteps = new WeakMap<object, Set<string>>();
 
 /** The warning about wrong notes. A worker reports each `key` once. */
 export function notesWarning(
-  process: { readonly name: string },
+  workflow: { readonly name: string },
   { label, reason }: { readonly label: string; readonly reason: string },
 ): { readonly text: string; readonly key: string } {
-  const { name } = process;
-  const labels = warnedSteps.get(process) ?? new Set<string>();
-  warnedSteps.set(process, labels);
+  const { name } = workflow;
+  const labels = warnedSteps.get(workflow) ?? new Set<string>();
+  warnedSteps.set(workflow, labels);
   if (labels.size < warnedStepsMax) labels.add(label);
   const text = `${label} of ${name}: its \`notes\` are ignored: ${reason}`;
   if (labels.has(label)) return { text, key: `${name} notes of ${label}` };

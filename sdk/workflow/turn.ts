@@ -64,13 +64,13 @@ export class Turns {
 
   /** The code may still await a Failure. But it may as well wait for ever for what a bug has kept from happening. */
   #warnOfRejections(): void {
-    const { id, process, warn } = this.#settings;
+    const { id, workflow, warn } = this.#settings;
     for (const [promise, reason] of this.#rejections) {
       if (isOutcome(reason) && outcomeOf(this.#run) === undefined) continue;
       this.#rejections.delete(promise);
       const { message, frames = [] } = writeThrown(reason);
       const text = `nothing has awaited an error of its code: ${message} (${frames[0] ?? this.last})`;
-      warn(`run ${id}: ${text}`, `${process.name} ${text}`);
+      warn(`run ${id}: ${text}`, `${workflow.name} ${text}`);
     }
   }
 
@@ -95,7 +95,7 @@ export class Turns {
   /** Called before each operation. @throws SlctError `not_durable` outside of a turn; what has broken the run */
   admit(label: string, stepCode?: unknown): void {
     if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the run has ended`);
-    const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.process, label, stepCode) : callSite();
+    const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.workflow, label, stepCode) : callSite();
     if (!this.#mayAsk) {
       const when = `in a step, or after awaiting something that is not p's (${placeOf(stack)})`;
       throw this.break(new SlctError("not_durable", `run ${this.#settings.id}: ${label} was asked for ${when}`));
@@ -142,8 +142,8 @@ export class Turns {
   }
 
   async #waitForOther(): Promise<void> {
-    const { id, process, foreignMs, warn } = this.#settings;
-    if (process.isHosted) {
+    const { id, workflow, foreignMs, warn } = this.#settings;
+    if (workflow.isHosted) {
       const stuck = `run ${id} waits for something that is no step, select or timer, so it can never continue`;
       return void this.break(new SlctError("not_durable", `${stuck} (${this.last})`));
     }
@@ -171,14 +171,14 @@ const immediate: ((run: () => void) => void) | undefined = (globalThis as { setI
 const queueTask = immediate ?? messageTask();
 
 /** Runs `begin` and everything that follows from it. */
-async function turn(begin: () => void, escapes: Escapes, { guard, process }: Settings): Promise<void> {
+async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Settings): Promise<void> {
   let release: (() => void) | undefined;
   const watched = guard !== undefined && immediate !== undefined;
   let failure: { readonly error: unknown } | undefined;
   await new Promise<void>((resolve) => {
     queueTask(() => {
       // The guard comes last, because it looks at the caller of its replacements.
-      if (immediate) release = catchEscapes(escapes, !process.isHosted);
+      if (immediate) release = catchEscapes(escapes, !workflow.isHosted);
       if (watched) startWatching(guard);
       for (const swap of raceSwaps) swap.apply();
       try {

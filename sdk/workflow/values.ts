@@ -98,15 +98,15 @@ export class Values {
   /** To refuse it would break programs that work with the text of a `Date`. */
   #warnOfConversion(value: unknown, what: string, keepsDate: boolean): void {
     if (this.#run.isReplay) return;
-    const { process, warn } = this.#settings;
+    const { workflow, warn } = this.#settings;
     const kinds = new Set<string>();
     eachConverted(value, (one, path) => {
       const kind = (one.constructor as { name: string } | undefined)?.name ?? "Object";
       if (kind === "Object" || kinds.has(kind) || (keepsDate && isDate(one))) return;
       kinds.add(kind);
       const place = path.length === 0 ? "" : ` (at "${path.at(-1)}")`;
-      const text = `workflow ${process.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;
-      unwatched(() => warn(text, `${kind} in ${process.name}`));
+      const text = `workflow ${workflow.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;
+      unwatched(() => warn(text, `${kind} in ${workflow.name}`));
     });
   }
 }

@@ -170,7 +170,7 @@ export async function selectIn<C extends Cases>(
       one["~abort"]();
     }
   };
-  const inner = newScope(entry.op, scope.thread, scope);
+  const inner = newScope(entry.op, scope.branch, scope);
   const received = {
     read: () => cases.readSelected(others, resultOf(entry)),
     chan: bodies[readAs(entry, "wait")?.case ?? -1]?.Chan,
@@ -178,7 +178,7 @@ export async function selectIn<C extends Cases>(
   const declared = screeningOf(others, entry);
   if (!first && (declared ?? again ?? refusalOf(run, entry.op))) {
     const verdict = await screened(inner, instance, received);
-    const next = again ? scope : newScope(`${entry.op}.0`, scope.thread, scope);
+    const next = again ? scope : newScope(`${entry.op}.0`, scope.branch, scope);
     if ("sinceMs" in verdict && declared) endRefused(instance, entry.op, declared);
     if ("sinceMs" in verdict) return selectIn(next, instance, some, options, again ?? verdict);
     abortLosers();
@@ -215,11 +215,11 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   return bodies;
 }
 
-function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
+function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
   const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === 1 ? [Chan] : [])));
   if (received.size === 0) return;
   const isBeside = (open: Open | undefined) =>
-    open?.kind === "select" && open.thread === thread && received.has(onlyReceive(open));
+    open?.kind === "select" && open.branch === branch && received.has(onlyReceive(open));
   if (![...run.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
   const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite())})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);

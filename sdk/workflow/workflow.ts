@@ -5,7 +5,7 @@ import { isLabelName, markLabel } from "../../protocol/labels.js";
 import { partBytesMax, partOf } from "../../protocol/frozen/names.js";
 import type { Channel, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
-import { checkProcessName } from "../values/reference.js";
+import { checkWorkflowName } from "../values/reference.js";
 import type { Requests, Shape, Signals, Untyped, WorkflowRef } from "../values/shape.js";
 import { refOf } from "../values/start.js";
 import type { Accepting } from "./accepts.js";
@@ -99,7 +99,7 @@ export function workflow<Input = null, Output = void, D extends Shape = Untyped>
   name: string,
 ): WorkflowRef<Input, Output, D>;
 export function workflow(name: string, options?: object, run?: unknown): WorkflowRef<never, unknown, Shape> {
-  checkProcessName(name);
+  checkWorkflowName(name);
   return options === undefined && run === undefined ? refOf(name) : defined(name, options as never, run as never);
 }
 

@@ -17,13 +17,13 @@ import { accept, done, refuse, type Handled } from "../outcome.js";
 export function makeChan(txn: Txn, make: MakeSpec): Handled {
   const isNew = !openChan(txn, make.chan).explicit;
   const refusal = applyMake(txn, make);
-  const answer = () => {
+  const respond = () => {
     const chan = openChan(txn, make.chan);
     const sinceMs = oldestWaiterMs(txn, chan);
     const made = { kind: "chan", chan: chanRecord(chan), created: isNew } as const;
     return sinceMs === undefined ? made : { ...made, oldestWaiterMs: sinceMs };
   };
-  return refusal ?? accept(answer);
+  return refusal ?? accept(respond);
 }
 
 export function closeChan(txn: Txn, close: CloseSpec & { readonly keepMs?: number }): Handled {

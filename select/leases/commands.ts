@@ -8,7 +8,7 @@ import { note } from "../states/history.js";
 import { releaseOffer } from "../limits/offer.js";
 import { revocation } from "../limits/place.js";
 import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
-import { handOutOf } from "../states/settle.js";
+import { deliveryOf } from "../states/settle.js";
 import type { CommandOf } from "../command.js";
 import type { Txn } from "../txn.js";
 import { accept, refuse, type Handled } from "../outcome.js";
@@ -34,7 +34,7 @@ export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
     txn.limits.releases.push({ draft, how: (place) => (place.phase === "delivered" ? revocation(place) : undefined) });
   setDelay(txn, draft, command.delayMs);
   touch(draft, "state.released");
-  return stateAnswer(draft);
+  return stateResponse(draft);
 }
 
 /** Pauses after a receiver has accepted a state and not put it back. */
@@ -69,7 +69,7 @@ export function failCallback(txn: Txn, command: CommandOf<"callbackFailed">): Ha
   if (command.pause) pause(txn, draft, "callback");
   else if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
   else setDelay(txn, draft, command.delayMs);
-  return stateAnswer(draft);
+  return stateResponse(draft);
 }
 
 /** The deadline of a lease is due. */
@@ -92,7 +92,7 @@ export function expireLease(txn: Txn, { state, token }: { readonly state: string
   }
 }
 
-export function stateAnswer(draft: Draft): Handled {
+export function stateResponse(draft: Draft): Handled {
   return accept(() => ({ kind: "state", id: draft.id, status: draft.now.status, version: draft.now.version }));
 }
 
@@ -102,7 +102,7 @@ function takeById(txn: Txn, draft: Draft, command: CommandOf<"lock">): Handled {
     return refuse("busy", "the state is paused", { Version: draft.now.version });
   takeLease(txn, draft, command.forMs, txn.worker);
   storeDetails(draft, command);
-  return accept(() => ({ kind: "handOuts", handOuts: [handOutOf(txn, draft)] }));
+  return accept(() => ({ kind: "handOuts", handOuts: [deliveryOf(txn, draft)] }));
 }
 
 /** A heartbeat does not change the version of the state. */

@@ -10,7 +10,7 @@ import { openState, touch, type Draft } from "../states/draft.js";
 import { noteFailure } from "./commands.js";
 import { takeLease } from "./lock.js";
 import { parkDemand, withdrawRef } from "./park.js";
-import { grant, handOutOf } from "../states/settle.js";
+import { grant, deliveryOf } from "../states/settle.js";
 import type { CommandOf } from "../command.js";
 import type { Demand, StateId } from "../types.js";
 import type { Txn } from "../txn.js";
@@ -34,7 +34,7 @@ function pollForClient(txn: Txn, command: PollCommand, max: number): Handled {
   const drafts = takeOldest(txn, command, max);
   for (const draft of drafts) takeLease(txn, draft, command.leaseMs, txn.worker);
   if (drafts.length > 0 || !command.park) {
-    return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => handOutOf(txn, draft)) }));
+    return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => deliveryOf(txn, draft)) }));
   }
   return park(txn, command, max);
 }
@@ -54,7 +54,7 @@ export function claimStates(txn: Txn, { ids, leaseMs }: CommandOf<"claim">): Han
     drafts.push(draft);
     bytes += dataOf(txn, draft.now)?.length ?? 0;
   }
-  return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => handOutOf(txn, draft)) }));
+  return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => deliveryOf(txn, draft)) }));
 }
 
 /** The states wait because their receiver cannot be reached, and say so. */

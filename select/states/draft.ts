@@ -111,7 +111,7 @@ export function endsNow({ before, now, removed }: Draft): boolean {
 }
 
 /** Whether the state can be handed out now. */
-export function canHandOut(draft: Draft): boolean {
+export function canDeliver(draft: Draft): boolean {
   const { now } = draft;
   if (draft.removed || now.anonymous || now.paused || now.lock || now.delayed) return false;
   return now.selects.some((select) => select.result !== undefined);

@@ -145,12 +145,12 @@ export class Packing {
   #takeStart({ id, startId }: State, retainKey: string): Packed["start"] {
     if (startId === undefined) return undefined;
     const key = keys.request("put", id, startId);
-    const { answer, waiting, deadlineKey } = this.#alone<Remembered>(key) ?? {};
-    if (answer?.kind !== "put" || waiting !== undefined || deadlineKey === undefined) return undefined;
+    const { answer: response, waiting, deadlineKey } = this.#alone<Remembered>(key) ?? {};
+    if (response?.kind !== "put" || waiting !== undefined || deadlineKey === undefined) return undefined;
     if (dueOf(deadlineKey) <= this.#nowMs || dueOf(deadlineKey) > dueOf(retainKey)) return undefined;
     this.#writes.set(key, undefined);
     this.#writes.set(deadlineKey, undefined);
-    return { answer, deadlineKey };
+    return { answer: response, deadlineKey };
   }
 
   /** The record under its own key, with the writes of the entry. */

@@ -13,15 +13,15 @@ import { confirmPlaces } from "../limits/place.js";
 import { applyExtras, writeTraits, type Reports } from "./extras.js";
 import { planForced, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
 import { withdrawSelects } from "../select.js";
-import { handOutOf } from "./settle.js";
+import { deliveryOf } from "./settle.js";
 import { startState } from "./start.js";
 import type { PatchCommand, PutCommand } from "../command.js";
-import type { Answer, Refusal } from "../outcome.js";
-import type { PutAnswer } from "../types.js";
+import type { EngineResponse, Refusal } from "../outcome.js";
+import type { PutResponse } from "../types.js";
 import type { Txn } from "../txn.js";
 import { accept, type Handled } from "../outcome.js";
 
-type PutBack = PutCommand | PatchCommand;
+type StateCommit = PutCommand | PatchCommand;
 
 export function putState(txn: Txn, command: PutCommand): Handled {
   const draft = openState(txn, command.id);
@@ -30,7 +30,7 @@ export function putState(txn: Txn, command: PutCommand): Handled {
     return started.ok ? finish(txn, started.draft, { command, ...started }) : started;
   }
   if (!draft) return missing(command);
-  return repeat(txn, draft, command) ?? putBack(txn, draft, command);
+  return repeat(txn, draft, command) ?? commit(txn, draft, command);
 }
 
 export function patchState(txn: Txn, command: PatchCommand): Handled {
@@ -38,7 +38,7 @@ export function patchState(txn: Txn, command: PatchCommand): Handled {
   if (!draft) return missing(command);
   if (txn.has("callbackCorrection") && isCorrection(draft, command)) return correct(txn, draft, command);
   if (isConditionalClose(command)) return closeIf(txn, draft, command);
-  return repeat(txn, draft, command) ?? putBack(txn, draft, command);
+  return repeat(txn, draft, command) ?? commit(txn, draft, command);
 }
 
 /** The callback of a paused state that nobody holds can be changed without a lock, and nothing else with it. */
@@ -72,7 +72,7 @@ function closeIf(txn: Txn, draft: Draft, command: PatchCommand): Handled {
   return finish(txn, draft, { command, reports: undefined, created: false });
 }
 
-function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
+function commit(txn: Txn, draft: Draft, command: StateCommit): Handled {
   const journal = txn.has("journal") ? command.journal : undefined;
   const isForced = command.kind === "patch" && command.force === true;
   const isAmended = command.kind === "patch" && command.amend === true;
@@ -101,11 +101,11 @@ function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
   return finish(txn, draft, { command, reports, created: false });
 }
 
-function checkConditions(draft: Draft | undefined, command: PutBack): Refusal | undefined {
+function checkConditions(draft: Draft | undefined, command: StateCommit): Refusal | undefined {
   return checkVersion(draft?.now.version ?? 0, command.ifVersion) ?? checkCondition(draft?.now, command.if);
 }
 
-function planOf(txn: Txn, { now }: Draft, command: PutBack): Plan | Refusal {
+function planOf(txn: Txn, { now }: Draft, command: StateCommit): Plan | Refusal {
   const held: Held = {
     selects: now.selects,
     delivered: now.lock?.delivered ?? [],
@@ -127,7 +127,7 @@ function takeOver(txn: Txn, draft: Draft): void {
 }
 
 /** The holder would overwrite new data, so it loses its lease. The next one gets the same results, and its details. */
-function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: PutBack): void {
+function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: StateCommit): void {
   touch(draft, "state.changed");
   if (draft.now.paused) resume(txn, draft);
   else note(txn, draft, "changed");
@@ -140,7 +140,7 @@ function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: Pu
 }
 
 /** PUT replaces everything but the traits. PATCH replaces what it names; `null` removes it. */
-function store(txn: Txn, draft: Draft, command: PutBack): Refusal | undefined {
+function store(txn: Txn, draft: Draft, command: StateCommit): Refusal | undefined {
   const { now } = draft;
   const whole = command.kind === "put";
   if (!whole && command.nest !== undefined && command.data) {
@@ -168,12 +168,12 @@ function endTurn(txn: Txn, draft: Draft, hold: boolean): void {
 }
 
 /** Each put-back decides again how the state ends, if it has no selects then. */
-function noteEnd(txn: Txn, { now }: Draft, { failed }: PutBack): void {
+function noteEnd(txn: Txn, { now }: Draft, { failed }: StateCommit): void {
   now.failed = txn.has("failed") && failed === true ? true : undefined;
 }
 
 interface Finish {
-  readonly command: PutBack;
+  readonly command: StateCommit;
   readonly reports: Reports | undefined;
   readonly created: boolean;
 }
@@ -182,7 +182,7 @@ function finish(txn: Txn, draft: Draft, { command, reports, created }: Finish): 
   startWait(txn, draft, command);
   return accept(() => {
     const { now } = draft;
-    const put: { -readonly [K in keyof PutAnswer]: PutAnswer[K] } = {
+    const put: { -readonly [K in keyof PutResponse]: PutResponse[K] } = {
       kind: "put",
       created,
       id: draft.id,
@@ -206,7 +206,7 @@ function finish(txn: Txn, draft: Draft, { command, reports, created }: Finish): 
  * A repetition of the last accepted put-back gets the same answer, even if the state has changed since. With `?wait` it
  * waits again. If the sender still has the lock, because it was a checkpoint, the lease is extended.
  */
-function repeat(txn: Txn, draft: Draft, command: PutBack): Handled | undefined {
+function repeat(txn: Txn, draft: Draft, command: StateCommit): Handled | undefined {
   const { lastPut } = draft.now;
   if (lastPut === undefined || lastPut.lock !== command.lock || lastPut.digest !== digestOf(command)) return undefined;
   if (checkLock(txn, draft, command.lock) === undefined) {
@@ -218,19 +218,19 @@ function repeat(txn: Txn, draft: Draft, command: PutBack): Handled | undefined {
 }
 
 /** PUT and PATCH with the same body are different requests. */
-function digestOf({ kind, digest }: PutBack): string {
+function digestOf({ kind, digest }: StateCommit): string {
   return `${kind} ${digest}`;
 }
 
 /** A state with a callback is handed out to the callback only, so nobody can wait for it. */
-function startWait(txn: Txn, draft: Draft, command: PutBack): void {
+function startWait(txn: Txn, draft: Draft, command: StateCommit): void {
   const again = command.kind === "put" && txn.has("claims") ? command.again : undefined;
   const wait = draft.now.callback ? again : command.wait;
-  if (wait) txn.ownWait = { draft, wait, handedOut: false };
+  if (wait) txn.ownWait = { draft, wait, delivered: false };
 }
 
-function waited(txn: Txn, put: PutAnswer): Answer {
+function waited(txn: Txn, put: PutResponse): EngineResponse {
   if (!txn.ownWait) return put;
-  if (!txn.ownWait.handedOut) return { kind: "parked", put };
-  return { kind: "handOuts", handOuts: [handOutOf(txn, txn.ownWait.draft)], put };
+  if (!txn.ownWait.delivered) return { kind: "parked", put };
+  return { kind: "handOuts", handOuts: [deliveryOf(txn, txn.ownWait.draft)], put };
 }

@@ -8,7 +8,7 @@
 import { keys } from "../keys.js";
 import { arm, wholeMs } from "../timers/timer.js";
 import type { Command } from "../command.js";
-import type { Answer, Remembered } from "../outcome.js";
+import type { EngineResponse, Remembered } from "../outcome.js";
 import type { Ref } from "../types.js";
 import type { Txn } from "../txn.js";
 import { refuse, type Handled } from "../outcome.js";
@@ -30,44 +30,48 @@ export function recall(
 ): Handled | undefined {
   const memory = txn.requestKey === undefined ? undefined : txn.get<Remembered>(txn.requestKey);
   if (memory === undefined) return undefined;
-  const { answer, waiting } = memory;
+  const { answer: response, waiting } = memory;
   const wait = "wait" in command ? command.wait : undefined;
   if (waiting !== undefined && wait !== undefined) {
     join(waiting.demand, wait.ref);
-    return repeated(answer?.kind === "put" ? { kind: "parked", put: answer } : { kind: "parked" });
+    return repeated(response?.kind === "put" ? { kind: "parked", put: response } : { kind: "parked" });
   }
-  return answer === undefined ? refuse("not_ready", "the first request still waits") : repeated(answer);
+  return response === undefined ? refuse("not_ready", "the first request still waits") : repeated(response);
 }
 
 /** Remembers the answer of the entry. If the request waits, {@link settleMemory} adds the final answer later. */
-export function remember(txn: Txn, answer: Answer): void {
+export function remember(txn: Txn, response: EngineResponse): void {
   if (txn.requestKey === undefined) return;
-  if (answer.kind !== "parked" || txn.parkedSeq === undefined) return keep(txn, txn.requestKey, answer);
+  if (response.kind !== "parked" || txn.parkedSeq === undefined) return keep(txn, txn.requestKey, response);
   const waiting = { demand: txn.parkedSeq };
-  if (!answer.put) return txn.put(txn.requestKey, { waiting });
-  keep(txn, txn.requestKey, answer.put);
-  txn.put(txn.requestKey, { answer: answer.put, waiting });
+  if (!response.put) return txn.put(txn.requestKey, { waiting });
+  keep(txn, txn.requestKey, response.put);
+  txn.put(txn.requestKey, { answer: response.put, waiting });
 }
 
 /**
  * A remembered request no longer waits. Without `final` it got nothing: a plain request is forgotten, a PUT keeps the
  * answer that it had.
  */
-export function settleMemory(txn: Txn, key: string, final: ((put: Answer | undefined) => Answer) | undefined): void {
+export function settleMemory(
+  txn: Txn,
+  key: string,
+  final: ((put: EngineResponse | undefined) => EngineResponse) | undefined,
+): void {
   const memory = txn.get<Remembered>(key);
   if (memory?.waiting === undefined) return;
-  const answer = final ? final(memory.answer) : memory.answer;
-  if (answer === undefined) txn.del(key);
-  else if (memory.answer === undefined) keep(txn, key, answer);
-  else txn.put(key, { answer });
+  const response = final ? final(memory.answer) : memory.answer;
+  if (response === undefined) txn.del(key);
+  else if (memory.answer === undefined) keep(txn, key, response);
+  else txn.put(key, { answer: response });
 }
 
-function keep(txn: Txn, key: string, answer: Answer): void {
+function keep(txn: Txn, key: string, response: EngineResponse): void {
   const deadlineKey = arm(txn, wholeMs(txn.nowMs + txn.settings.requestMemoryMs), { kind: "request", key });
-  const canBePacked = answer.kind === "put" && answer.created && txn.has("packedStates");
-  txn.put(key, canBePacked ? { answer, deadlineKey } : { answer });
+  const canBePacked = response.kind === "put" && response.created && txn.has("packedStates");
+  txn.put(key, canBePacked ? { answer: response, deadlineKey } : { answer: response });
 }
 
-function repeated(answer: Answer): Handled {
-  return { ok: true, answer: () => answer, repeated: true };
+function repeated(response: EngineResponse): Handled {
+  return { ok: true, answer: () => response, repeated: true };
 }

@@ -8,7 +8,7 @@
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { dataOf } from "./data.js";
 import { owes } from "./debt.js";
-import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
+import { canDeliver, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
 import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
 import { firstVersionWith } from "../earlier/gates/version.js";
@@ -17,7 +17,7 @@ import { takeLease } from "../leases/lock.js";
 import { endDemand, parkDemand, replaceDemand } from "../leases/park.js";
 import { settleMemory } from "./request.js";
 import { arm, disarm, wholeMs } from "../timers/timer.js";
-import type { Answer, HandOut } from "../outcome.js";
+import type { EngineResponse, StateDelivery } from "../outcome.js";
 import type { PendingRecord } from "../leases/pending.js";
 import type { OwnWait, Txn } from "../txn.js";
 
@@ -30,7 +30,7 @@ export function byPriority(a: Draft, b: Draft): number {
 export function settleWoken(txn: Txn, draft: Draft): void {
   if (draft.isForced) startAfresh(txn, draft);
   resumeIfDue(txn, draft);
-  if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canHandOut(draft)) place(txn, draft);
+  if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canDeliver(draft)) place(txn, draft);
 }
 
 /** The last holder no longer knows the state, so its wait ends without it. The priority or the callback may be new. */
@@ -62,7 +62,7 @@ export function grant(txn: Txn, seq: number, draft: Draft): void {
   if (parked.left <= 0) txn.demands.dequeue(parked);
 }
 
-export function handOutOf(txn: Txn, draft: Draft): HandOut {
+export function deliveryOf(txn: Txn, draft: Draft): StateDelivery {
   const state = sealedState(draft);
   const data = dataOf(txn, state);
   return data === undefined ? { state } : { state, data };
@@ -84,9 +84,9 @@ function place(txn: Txn, draft: Draft): void {
 /** If the entry of a `PUT ?wait` makes the state pending, the request gets it before all parked demands. */
 export function serveOwnWait(txn: Txn, own: OwnWait): void {
   const { draft, wait } = own;
-  if (canHandOut(draft)) {
+  if (canDeliver(draft)) {
     takeLease(txn, draft, wait.leaseMs, txn.worker);
-    own.handedOut = true;
+    own.delivered = true;
     return;
   }
   // Without selects there is nothing to wait for.
@@ -102,7 +102,7 @@ export function serveOwnWait(txn: Txn, own: OwnWait): void {
 export function settleState(txn: Txn, draft: Draft): void {
   const { now, before } = draft;
   if (draft.event === undefined || now.anonymous) return;
-  if (now.pendingSeq !== undefined && !canHandOut(draft)) leavePending(txn, draft);
+  if (now.pendingSeq !== undefined && !canDeliver(draft)) leavePending(txn, draft);
   if (draft.removed) return;
   now.status = statusOf(now);
   now.version = before ? before.version + 1 : firstVersionWith(now.places);
@@ -153,18 +153,18 @@ function sealAnonymous(txn: Txn, draft: Draft, demandSeq: number): void {
 export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void {
   const parked = txn.demands.get(seq);
   if (!parked) return;
-  const handOuts = drafts.map((draft) => handOutOf(txn, draft));
+  const deliveries = drafts.map((draft) => deliveryOf(txn, draft));
   const demand = { ...parked.demand, slots: parked.left };
   if (demand.kind === "callback" && demand.slots > 0) replaceDemand(txn, demand);
   else endDemand(txn, seq);
   if (demand.requestKey !== undefined) {
-    settleMemory(txn, demand.requestKey, (put) => servedAnswer(put, handOuts));
+    settleMemory(txn, demand.requestKey, (put) => servedResponse(put, deliveries));
   }
-  txn.effects.push({ kind: "granted", demand, handOuts });
+  txn.effects.push({ kind: "granted", demand, handOuts: deliveries });
 }
 
 /** Without hand-outs the state was deleted or changed by force: the PUT keeps its answer. */
-function servedAnswer(put: Answer | undefined, handOuts: readonly HandOut[]): Answer {
-  if (put?.kind !== "put") return { kind: "handOuts", handOuts };
-  return handOuts.length === 0 ? put : { kind: "handOuts", handOuts, put };
+function servedResponse(put: EngineResponse | undefined, deliveries: readonly StateDelivery[]): EngineResponse {
+  if (put?.kind !== "put") return { kind: "handOuts", handOuts: deliveries };
+  return deliveries.length === 0 ? put : { kind: "handOuts", handOuts: deliveries, put };
 }

@@ -7,7 +7,7 @@ import { writeData } from "./data.js";
 import { checkDebt } from "./debt.js";
 import { openState, touch, type Draft } from "./draft.js";
 import { historyKeys } from "./history.js";
-import { stateAnswer } from "../leases/commands.js";
+import { stateResponse } from "../leases/commands.js";
 import { removeEntries } from "./journal.js";
 import { checkLock, clearDelay, lockRefusal, pause, resume } from "../leases/lock.js";
 import { leaveListed } from "../channels/owner.js";
@@ -36,7 +36,7 @@ export function pauseState(txn: Txn, command: CommandOf<"pause">): Handled {
   const refusal = checkVersion(draft.now.version, command.ifVersion);
   if (refusal) return refusal;
   if (!draft.now.paused) pause(txn, draft, command.reason);
-  return stateAnswer(draft);
+  return stateResponse(draft);
 }
 
 export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
@@ -52,7 +52,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
     if (draft.now.paused) draft.now.callback = callback ?? undefined;
   }
   if (draft.now.paused) resume(txn, draft);
-  return stateAnswer(draft);
+  return stateResponse(draft);
 }
 
 /** Deletes the state with its waiters, deadlines and data. Requests that wait for it get an answer. */

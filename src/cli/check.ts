@@ -33,7 +33,7 @@ class Warning extends Error {}
 
 /** As the alert of deploy/slct.rules.yml. */
 const certificateWarnMs = 21 * 86_400_000;
-const answerMs = 2000;
+const responseMs = 2000;
 const clockSamples = 22;
 const sampleMs = 50;
 const sample = Buffer.from("slct check\n");
@@ -184,8 +184,8 @@ async function checkClock(api: string): Promise<string> {
   let [lowMs, highMs] = [-Infinity, Infinity];
   for (let n = 0; n < clockSamples; n++) {
     const askedMs = Date.now();
-    const answer = await fetch(`${api}/healthz`, { signal: AbortSignal.timeout(answerMs) }).catch(() => undefined);
-    const dateMs = Date.parse(answer?.headers.get("date") ?? "");
+    const response = await fetch(`${api}/healthz`, { signal: AbortSignal.timeout(responseMs) }).catch(() => undefined);
+    const dateMs = Date.parse(response?.headers.get("date") ?? "");
     if (Number.isNaN(dateMs)) throw new Warning(`not compared: ${api} does not answer`);
     [lowMs, highMs] = [Math.max(lowMs, dateMs - Date.now()), Math.min(highMs, dateMs + 1000 - askedMs)];
     await pause(sampleMs);

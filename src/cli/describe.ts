@@ -3,7 +3,7 @@
  */
 import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
 import { caseOps } from "../../runs/format/operation.js";
-import { see } from "../../runs/views/summary.js";
+import { viewOf } from "../../runs/views/summary.js";
 import { fetchHints, valueText } from "./json.js";
 import type { Suggest } from "./suggestions.js";
 import { ageText, visible } from "./text.js";
@@ -39,7 +39,7 @@ export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
 /** A run is `done` after three kinds of ends, so this adds the status that `slct run ls` shows. */
 export function statusText(state: StateOut): string {
   const { Status } = state;
-  const ofRun = see(state)?.status ?? Status;
+  const ofRun = viewOf(state)?.status ?? Status;
   return ofRun === Status ? Status : `${Status} (${ofRun})`;
 }
 

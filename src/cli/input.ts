@@ -41,9 +41,9 @@ export async function confirm(question: string, { stdin, stderr, stop }: Invocat
   if (!stdin.isTTY) return true;
   stderr.write(`${visible(question)} (y/n) `);
   const terminal = createInterface({ input: stdin, signal: stop.signal });
-  const answer = await terminal[Symbol.asyncIterator]().next();
+  const response = await terminal[Symbol.asyncIterator]().next();
   terminal.close();
-  return !answer.done && /^y/i.test(answer.value);
+  return !response.done && /^y/i.test(response.value);
 }
 
 /** @throws UsageError if `decode` finds no UTF-8 */

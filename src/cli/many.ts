@@ -5,7 +5,7 @@ import { isSlctError } from "../../sdk/client.js";
 import { pages } from "../../sdk/client/request.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { Call } from "../../sdk/client/transport.js";
-import { unless } from "../../sdk/values/errors.js";
+import { ignoring } from "../../sdk/values/errors.js";
 import { exitCodeOf, messageOf } from "./errors.js";
 import { inputLines } from "./input.js";
 import type { Columns } from "./output.js";
@@ -30,8 +30,8 @@ interface List<T> {
 /** Asks for pages of states or channels. Their numbers stay as they were written. */
 export function askAt<T>({ call }: Shell, path: "/state" | "/channel", query: Call["query"]): Ask<T> {
   return async (page) => {
-    const answer = (await call("GET", path, { query: { ...query, ...page } })) as unknown;
-    const { Cursor, States, Channels = [] } = answer as { Cursor: string | null; States?: T[]; Channels?: T[] };
+    const response = (await call("GET", path, { query: { ...query, ...page } })) as unknown;
+    const { Cursor, States, Channels = [] } = response as { Cursor: string | null; States?: T[]; Channels?: T[] };
     return { Cursor, items: States ?? Channels };
   };
 }
@@ -105,7 +105,7 @@ export async function eachOf(
 /** White space around an ID is mostly left by an editor. But an ID may begin or end with a space: such a one wins if it exists. */
 async function* inputIds(shell: Shell, pathOf: (id: string) => string): AsyncGenerator<string> {
   const read = async (id: string) => shell.call("GET", pathOf(id));
-  const exists = (id: string) => read(id).then(() => true, unless("not_found", "bad_id", "bad_request", "forbidden"));
+  const exists = (id: string) => read(id).then(() => true, ignoring("not_found", "bad_id", "bad_request", "forbidden"));
   for await (const line of inputLines(shell.invocation))
     yield line === line.trim() || (await exists(line)) ? line : line.trim();
 }

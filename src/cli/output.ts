@@ -51,8 +51,8 @@ export class Output {
   }
 
   /** Prints what a command has done: the answer as JSON, the name, or a sentence. */
-  done(answer: unknown, name: string, sentence = name): Promise<void> {
-    if (this.format === "json") return this.json(answer);
+  done(response: unknown, name: string, sentence = name): Promise<void> {
+    if (this.format === "json") return this.json(response);
     return this.write(`${this.plain(this.format === "name" ? name : sentence)}\n`);
   }
 

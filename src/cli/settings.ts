@@ -14,7 +14,7 @@ import { namedFolder, nearestFolder } from "./embedded-folder.js";
 import { UsageError } from "./errors.js";
 import { readText } from "./input.js";
 
-export interface Place {
+export interface SettingsTarget {
   readonly endpoints: readonly string[];
   /** A file with the token of the client. */
   readonly tokenFile?: string;
@@ -22,7 +22,7 @@ export interface Place {
 
 export interface Contexts {
   readonly current?: string;
-  readonly contexts: Readonly<Record<string, Place>>;
+  readonly contexts: Readonly<Record<string, SettingsTarget>>;
 }
 
 /** Flags of every command. */
@@ -58,7 +58,7 @@ export function endpointsOf(chosen: Chosen, env: Variables): readonly string[] {
   return endpoints === undefined ? (context?.endpoints ?? [localNode]) : listOf(endpoints);
 }
 
-function chosenContext(chosen: Chosen, env: Variables): Place | undefined {
+function chosenContext(chosen: Chosen, env: Variables): SettingsTarget | undefined {
   const written = chosen.endpoints ?? env["SLCT_ENDPOINTS"];
   // A context that was named counts more than a variable that is always set.
   if (written !== undefined && chosen.context === undefined) return undefined;
@@ -86,7 +86,7 @@ export function listOf(text: string): readonly string[] {
 }
 
 /** @throws UsageError */
-export function contextOf({ current, contexts }: Contexts, name = current): Place | undefined {
+export function contextOf({ current, contexts }: Contexts, name = current): SettingsTarget | undefined {
   if (name === undefined) return undefined;
   const found = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
   if (found === undefined) throw new UsageError(`there is no context ${name}`, "slct context ls");

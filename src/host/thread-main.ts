@@ -37,7 +37,7 @@ function outletOf(outlet: number): Outlet {
   };
 }
 
-async function answer(message: Extract<ToThread, { call: number }>): Promise<void> {
+async function respond(message: Extract<ToThread, { call: number }>): Promise<void> {
   const { call, body } = message;
   try {
     checkRoom(body, memoryBytes);
@@ -56,7 +56,7 @@ port.on("message", (message: ToThread) => {
   switch (message.kind) {
     case "open":
     case "post":
-      return void answer(message);
+      return void respond(message);
     case "close":
       return host.close(message.session, message.end);
     case "flushed":

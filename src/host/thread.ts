@@ -136,8 +136,8 @@ export class HostThread implements SessionHost {
       case "write": {
         const target = life.outlets.get(message.outlet);
         const flushed = target ? write(target, message.lines) : Promise.resolve();
-        const answer: ToThread = { kind: "flushed", outlet: message.outlet };
-        return void flushed.then(() => life.worker.postMessage(answer));
+        const response: ToThread = { kind: "flushed", outlet: message.outlet };
+        return void flushed.then(() => life.worker.postMessage(response));
       }
       case "end":
         life.outlets.get(message.outlet)?.outlet.end();
@@ -212,15 +212,15 @@ function processorMeter(): () => number {
 /** The worker or the node has stopped. */
 const usualEnds: ReadonlySet<string> = new Set(["stopped", "closed", "no_leader"]);
 
-function settle({ calls, outlets }: Life, answer: Extract<FromThread, { call: number }>): void {
-  const [call, opening] = [calls.get(answer.call), outlets.get(answer.call)];
-  calls.delete(answer.call);
-  if (answer.kind === "refused") {
-    outlets.delete(answer.call);
-    const { status, code, message } = answer;
+function settle({ calls, outlets }: Life, response: Extract<FromThread, { call: number }>): void {
+  const [call, opening] = [calls.get(response.call), outlets.get(response.call)];
+  calls.delete(response.call);
+  if (response.kind === "refused") {
+    outlets.delete(response.call);
+    const { status, code, message } = response;
     // A plain error is logged, and the client sees nothing of it.
     return call?.reject(code === "internal" ? new Error(message) : refusalOf(status, code, message));
   }
   if (opening) opening.phase = "open";
-  call?.resolve(answer.kind === "opened" ? answer.session : "");
+  call?.resolve(response.kind === "opened" ? response.session : "");
 }

@@ -9,13 +9,13 @@ import { unauthorized } from "../../api/access/token-list.js";
 import { createClient, isSlctError } from "../../sdk/client.js";
 
 /** If the cluster does not answer in this time, the session itself reports that. */
-const answerMsMax = 2000;
+const responseMsMax = 2000;
 
 /** @throws SlctError `forbidden`; HttpRefusal 401 */
 export async function checkOpener(endpoints: readonly string[], req: IncomingMessage): Promise<void> {
   // Without a token, a client would take that of the environment.
   const client = createClient({ endpoints, token: bearerOf(req) ?? "" });
-  const token = await client.getToken({ timeoutMs: answerMsMax }).catch((error: unknown) => {
+  const token = await client.getToken({ timeoutMs: responseMsMax }).catch((error: unknown) => {
     if (isSlctError(error, "unauthorized")) throw unauthorized(error.message);
   });
   if (token?.Read.length === 0) throw sessionRefusal(token.Name ?? "");

@@ -394,7 +394,7 @@ export type Values = { readonly [K in OptionName]: ReturnType<(typeof options)[K
 
 /** `electionTimeoutMs` → `election-timeout-ms` */
 export function flagOf(option: string): string {
-  return option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  return option.replace(/[A-Z]/g, (storedSignal) => `-${storedSignal.toLowerCase()}`);
 }
 
 /** `electionTimeoutMs` → `SLCT_ELECTION_TIMEOUT_MS` */

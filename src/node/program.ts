@@ -12,7 +12,7 @@ import { translated } from "../../api/earlier/limits.js";
 import { checkNewFields } from "../../api/features.js";
 import { withRunTraits } from "../../api/runs/traits.js";
 import { forWorker } from "../../api/restored.js";
-import { parseReturned, renderHandOut } from "../../api/wire/callback.js";
+import { parseReturned, renderDelivery } from "../../api/wire/callback.js";
 import type { NodeHooks, OpenLinks } from "../../cluster/assemble.js";
 import { createCallbackCheck } from "../../cluster/callbacks/guard.js";
 import type { ValueStore } from "../../cluster/node.js";
@@ -88,16 +88,16 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
     backup: config.backup,
     largeValues: config.largeValues,
     files: () => credentials.status(),
-    render: (handOut, restore) => {
-      tokens.checkCall(handOut.state);
-      return renderHandOut(forWorker(handOut, restore));
+    render: (delivery, restore) => {
+      tokens.checkCall(delivery.state);
+      return renderDelivery(forWorker(delivery, restore));
     },
     onRemoved: () => removal.abort(),
     parseReturned: async (state, body) => {
       const [command, node] = [parseReturned(state, body, rules), await starting];
       await checkNewFields(node, command);
       const { clusterVersion } = node;
-      return tokens.checkAnswer(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);
+      return tokens.checkResponse(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);
     },
   };
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));

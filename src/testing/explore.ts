@@ -79,11 +79,14 @@ const warningsMax = 10;
  *   scenario: async ({ client }) => expect(await client.result(await client.start(order, input))).toBe("shipped"),
  * });
  * ```
- * @param process the processes of the scenario. A function makes new ones for every run
+ * @param workflow the processes of the scenario. A function makes new ones for every run
  * @throws Error of the scenario, with the shortest plan of faults that was found for it
  */
-export async function explore(process: Runs[number] | Runs | (() => Runs), options: ExploreOptions): Promise<Explored> {
-  const play = (plan: Plan) => playOnce(plan, [typeof process === "function" ? process() : process].flat(), options);
+export async function explore(
+  workflow: Runs[number] | Runs | (() => Runs),
+  options: ExploreOptions,
+): Promise<Explored> {
+  const play = (plan: Plan) => playOnce(plan, [typeof workflow === "function" ? workflow() : workflow].flat(), options);
   const first = await play(readPlan(options.plan ?? "0"));
   const isAlone = options.plan !== undefined;
   if (first.error !== undefined) throw failed(isAlone ? "as asked for" : "with nothing gone wrong", first);
@@ -96,7 +99,7 @@ export async function explore(process: Runs[number] | Runs | (() => Runs), optio
   return { runs, putBacks: first.putBacks };
 }
 
-function* plansFor({ putBacks, possible }: Run, options: ExploreOptions): Generator<Plan> {
+function* plansFor({ putBacks: commits, possible }: Run, options: ExploreOptions): Generator<Plan> {
   const { runs = 50, seed = 1, failSteps, cancel } = options;
   const others = `s${failSteps ? "e" : ""}${cancel ? "c" : ""}`;
   for (const codes of ["ba", others]) {
@@ -105,7 +108,7 @@ function* plansFor({ putBacks, possible }: Run, options: ExploreOptions): Genera
   }
   // Retries hide a lost request and a step that fails once, unless more goes wrong.
   const codes = `badl${others}${failSteps ? "f" : ""}`;
-  for (let n = 0; n < runs; n++) yield randomPlan(seed + n, putBacks, codes);
+  for (let n = 0; n < runs; n++) yield randomPlan(seed + n, commits, codes);
 }
 
 async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promise<Run> {
@@ -117,9 +120,9 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
   const logger = { debug: silent, info: silent, error: silent, warn: (text: string) => run.warnings.add(text) };
   let workers = 0;
   const begin = () => {
-    const processes = workers === 0 ? before : after;
+    const workflows = workers === 0 ? before : after;
     const own = { ...(namespace && { namespace }), ...(isRemote && { guard: "off" as const }) };
-    if (workers++ < workersMax) cluster.worker({ processes, lease, logger, interceptors, ...own });
+    if (workers++ < workersMax) cluster.worker({ processes: workflows, lease, logger, interceptors, ...own });
   };
   const own = cluster.newClient();
   let letCancel: (() => void) | undefined;

@@ -14,7 +14,7 @@ import { Waits } from "../../cluster/requests/waits.js";
 import type { Command } from "../../select/command.js";
 import { compareDue, dueOf, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
-import type { AnswerOf } from "../../select/outcome.js";
+import type { ResponseOf } from "../../select/outcome.js";
 import type { Meta, Settings } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
 import { versionOf } from "../../select/version.js";
@@ -116,8 +116,8 @@ export class MemoryNode implements Node {
     }
   }
 
-  submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
-    return Promise.resolve(this.#commit(command) as Committed<AnswerOf<C>>);
+  submit<C extends Command>(command: C): Promise<Committed<ResponseOf<C>>> {
+    return Promise.resolve(this.#commit(command) as Committed<ResponseOf<C>>);
   }
 
   submitAndWait: Node["submitAndWait"] = (build, options) => {
@@ -186,7 +186,10 @@ export class MemoryNode implements Node {
     Promise.reject(new SlctError("bad_request", "a cluster in memory has nothing to restore"));
 
   /** Leases last for their whole time here. */
-  pulse: Node["pulse"] = (pulse) => (this.#inspector.onPulses([pulse]), pulse);
+  workerHeartbeat: Node["workerHeartbeat"] = (workerHeartbeat) => (
+    this.#inspector.onWorkerHeartbeats([workerHeartbeat]),
+    workerHeartbeat
+  );
   hangUp: Node["hangUp"] = () => undefined;
   ready: Node["ready"] = () => true;
   leads: Node["leads"] = () => true;

@@ -31,11 +31,11 @@ export interface Plan {
 /** The most faults of a random plan. */
 const faultsMax = 5;
 
-export function randomPlan(seed: number, putBacks: number, codes: string): Plan {
+export function randomPlan(seed: number, commits: number, codes: string): Plan {
   const random = chanceOf(seed, "plan");
   const below = (end: number) => Math.floor(random.next() * end);
   // Faults cause further put-backs, so some are placed after those of a run without faults.
-  const draw = () => `${1 + below(putBacks * 1.5)}${codes[below(codes.length)]}`;
+  const draw = () => `${1 + below(commits * 1.5)}${codes[below(codes.length)]}`;
   const faults = Array.from({ length: below(faultsMax + 1) }, draw);
   return { seed, faults: faults.sort((a, b) => Number.parseInt(a) - Number.parseInt(b)) };
 }

@@ -1,7 +1,7 @@
 /**
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
-import { isDoneData, isProcessData } from "../../runs/format/format.js";
+import { isDoneData, isRunData } from "../../runs/format/format.js";
 import type { ProcessContext, StepContext } from "../../sdk/workflow/context.js";
 import { callSite } from "../../sdk/workflow/guard.js";
 import { extended, type OwnContext } from "../../sdk/workflow/instance.js";
@@ -68,7 +68,7 @@ export class Run {
     if (method !== "PATCH" || worker === undefined) return undefined;
     const { Data, Journal } = JSON.parse(body) as { Data: unknown; Journal?: { Add: { is: string }[] } };
     const isOver = isDoneData(Data);
-    const journal = isProcessData(Data) && "journal" in Data ? Data.journal : Journal?.Add;
+    const journal = isRunData(Data) && "journal" in Data ? Data.journal : Journal?.Add;
     const label = this.#done.get(id) ?? (isOver ? "end" : journal?.at(-1)?.is);
     this.#done.delete(id);
     const codes = this.#started.has(id) && !isOver ? "badlc" : "badl";
@@ -80,8 +80,8 @@ export class Run {
   }
 
   /** The same process, whose steps can fail. */
-  wrap(process: AnyProcess): AnyProcess {
-    return { ...process, run: (p, input) => process.run(this.#contextOf(p), input) };
+  wrap(workflow: AnyProcess): AnyProcess {
+    return { ...workflow, run: (p, input) => workflow.run(this.#contextOf(p), input) };
   }
 
   #contextOf<P extends ProcessContext>(p: P): P {

@@ -180,9 +180,9 @@ export class TestCluster {
   worker(options: Omit<WorkerOptions, "endpoints" | "client" | "clock">): TestWorker {
     const life = new AbortController();
     const fetch: Fetch = (input, init) => this.#whileAlive(life.signal, () => started, input, init);
-    const { codec, namespace, workflows = [], processes = [], logger, warn, guard } = options;
+    const { codec, namespace, workflows = [], processes: definitions = [], logger, warn, guard } = options;
     const reports = new Reports({ logger, warn, metrics: undefined, clock: this.time });
-    if (guard !== "off") for (const text of [...workflows, ...processes].flatMap(codeWarnings)) reports.advise(text);
+    if (guard !== "off") for (const text of [...workflows, ...definitions].flatMap(codeWarnings)) reports.advise(text);
     const client = this.#client({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
     const clock = this.newWorkerClock();

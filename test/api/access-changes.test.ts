@@ -68,8 +68,8 @@ describe("other open requests", () => {
     await once(api.server.server, "request");
     await api.ask("ops", "GET /token");
     api.use({});
-    const [answer] = (await once(sent.end(JSON.stringify(body)), "response")) as [IncomingMessage];
-    expect(answer.resume().statusCode).toBe(401);
+    const [response] = (await once(sent.end(JSON.stringify(body)), "response")) as [IncomingMessage];
+    expect(response.resume().statusCode).toBe(401);
   });
 
   test("a read and a backup", async () => {

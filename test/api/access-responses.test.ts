@@ -98,13 +98,13 @@ describe("at the limit of states", () => {
     api.use({ a: "states=3 write a: a:1" });
     await ask("a", "PUT /state/a:1", ready, "create");
     const { Lock } = (await ask("a", "POST /state/a:1/lock")).body;
-    const putBack = { Lock, Spawn: [{ ID: "a:2" }, { ID: "a:3" }] };
-    await vi.waitFor(async () => expect((await ask("a", "PATCH /state/a:1", putBack)).status).toBe(200), {
+    const commit = { Lock, Spawn: [{ ID: "a:2" }, { ID: "a:3" }] };
+    await vi.waitFor(async () => expect((await ask("a", "PATCH /state/a:1", commit)).status).toBe(200), {
       timeout: 30_000,
     });
     expect((await ask("a", "PUT /state/a:4", ready, "create")).status).toBe(429);
     expect((await ask("a", "PUT /state/a:4?wait=1", ready)).status).toBe(429);
-    expect((await ask("a", "PATCH /state/a:1", putBack)).status).toBe(200);
+    expect((await ask("a", "PATCH /state/a:1", commit)).status).toBe(200);
     expect((await ask("a", "PUT /state/a:1", ready, "create")).status).toBe(200);
     expect((await ask("a", "PUT /state/a:1", ready)).body).toMatchObject({ code: "lock_error", reason: "exists" });
     expect((await ask("a", "GET /state/a:4")).status).toBe(404);
@@ -115,13 +115,13 @@ describe("at the limit of states", () => {
     await ask("a", "PUT /state/a:1", { Callback: { Type: 1, URI: "http://127.0.0.1/" } });
     const { node } = api.server;
     const sent = (await node.state("a:1", { stale: true, minIndex: 0 })).record?.state as State;
-    const answer = (...ids: readonly string[]) => {
+    const respond = (...ids: readonly string[]) => {
       const spawn = ids.map((id) => ({ id, selects: [] }));
       const command: PutCommand = { kind: "put", id: "a:1", lock: "l", digest: "", selects: [], spawn };
-      return api.tokens.checkAnswer(command, sent, node);
+      return api.tokens.checkResponse(command, sent, node);
     };
-    await expect(answer("a:2", "a:3")).rejects.toThrow("The token a has 2 states.");
-    await expect(answer("a:2")).resolves.toMatchObject({ id: "a:1" });
+    await expect(respond("a:2", "a:3")).rejects.toThrow("The token a has 2 states.");
+    await expect(respond("a:2")).resolves.toMatchObject({ id: "a:1" });
   });
 });
 

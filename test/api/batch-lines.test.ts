@@ -19,8 +19,8 @@ async function ask(Requests: readonly object[], { url = server.url, token = "" }
   });
   if (!response.ok) return [response.status];
   const lines = (await response.text()).trimEnd().split(/\n+/);
-  const answers = lines.map((line) => JSON.parse(line) as { Request: number; Status?: number });
-  return answers.sort((a, b) => a.Request - b.Request).map(({ Status }) => Status ?? "repeat");
+  const responses = lines.map((line) => JSON.parse(line) as { Request: number; Status?: number });
+  return responses.sort((a, b) => a.Request - b.Request).map(({ Status }) => Status ?? "repeat");
 }
 
 test("each request has one line, also if its JSON had several", async () => {

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { exchangeRaw, expectRefusal, type RawAnswer } from "./raw-http.js";
+import { exchangeRaw, expectRefusal, type RawResponse } from "./raw-http.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
 import { host } from "./rows/service.js";
 
@@ -25,7 +25,7 @@ afterEach(async () => {
 });
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
-const ask = (request: string, body = ""): Promise<RawAnswer> =>
+const ask = (request: string, body = ""): Promise<RawResponse> =>
   exchangeRaw(
     local.port,
     `${request} HTTP/1.1\r\n${host}Content-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
@@ -50,9 +50,9 @@ test("there is room again when a connection ends, also for one that came before"
   waiting[0]?.destroy();
   while (local.node.parked > 1) await turn();
   early.write(`GET /state HTTP/1.1\r\n${host}\r\n`);
-  const [answer] = (await once(early, "data")) as [Buffer];
-  expect(String(answer)).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
-  expect(String(answer)).toContain("Connection: keep-alive");
+  const [response] = (await once(early, "data")) as [Buffer];
+  expect(String(response)).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
+  expect(String(response)).toContain("Connection: keep-alive");
   expectRefusal(await ask("GET /state"), 503, "overloaded");
   early.destroy();
 });
@@ -93,7 +93,7 @@ test("connections beyond the spare ones are closed at once", async () => {
   /** 0: closed without an answer. A reset connection is an error here. */
   const status = () =>
     ask("GET /healthz").then(
-      (answer) => answer.status,
+      (response) => response.status,
       () => 0,
     );
   expect(await status()).toBe(0);

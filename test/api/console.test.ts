@@ -21,11 +21,11 @@ test.each([
   ["/console/", "console/index.html", "text/html"],
   ["/console/main.js", "console/main.js", "text/javascript"],
 ])("%s has a strict policy, and is sent only once", async (path, text, type) => {
-  const answer = await get(path);
-  expect([await answer.text(), answer.headers.get("content-type")]).toEqual([text, `${type}; charset=utf-8`]);
-  expect(answer.headers.get("content-security-policy")).toMatch(/default-src 'none'.*frame-ancestors 'none'/);
-  expect(answer.headers.get("cache-control")).toBe("no-cache");
-  expect((await get(path, { "If-None-Match": answer.headers.get("etag") })).status).toBe(304);
+  const response = await get(path);
+  expect([await response.text(), response.headers.get("content-type")]).toEqual([text, `${type}; charset=utf-8`]);
+  expect(response.headers.get("content-security-policy")).toMatch(/default-src 'none'.*frame-ancestors 'none'/);
+  expect(response.headers.get("cache-control")).toBe("no-cache");
+  expect((await get(path, { "If-None-Match": response.headers.get("etag") })).status).toBe(304);
 });
 
 test.each(["missing.js", "..%2Fother.txt", "main.js%00", `${"x".repeat(300)}.js`])("%s is not found", async (name) => {

@@ -18,9 +18,9 @@ describe("errors", () => {
   test("an outage is 503 with Retry-After; health stays, readiness does not", async () => {
     server.node.outage = new SlctError("no_leader", "no leader is known");
     try {
-      for (const answer of [await http.put(unique("x"), "{}"), await http.get("/state"), await http.get("/readyz")]) {
-        expectProblem(answer, 503, "no_leader");
-        expect(answer.headers.get("retry-after")).toBe("1");
+      for (const response of [await http.put(unique("x"), "{}"), await http.get("/state"), await http.get("/readyz")]) {
+        expectProblem(response, 503, "no_leader");
+        expect(response.headers.get("retry-after")).toBe("1");
       }
       expect((await http.get("/state?consistency=stale")).status).toBe(200);
       expect((await http.get("/healthz")).status).toBe(200);
@@ -33,9 +33,9 @@ describe("errors", () => {
     const broken = await startLocalServer();
     try {
       broken.node.outage = Object.assign(new Error("secret detail") as SlctError, {});
-      const answer = await new Client(() => ({ url: broken.url, attemptsMax: 3 })).put("x", "{}");
-      expectProblem(answer, 500, "internal");
-      expect(answer.text).not.toContain("secret");
+      const response = await new Client(() => ({ url: broken.url, attemptsMax: 3 })).put("x", "{}");
+      expectProblem(response, 500, "internal");
+      expect(response.text).not.toContain("secret");
       expect(broken.logged).toHaveLength(1);
       expect(broken.logged[0]).toContain("secret detail");
     } finally {

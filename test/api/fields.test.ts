@@ -77,15 +77,15 @@ test.each<[BodyName, object]>([
 });
 
 describe("what has no effect", () => {
-  const answer = {
+  const response = {
     ...{ ID: "x", Data: 1, Selects: [], Results: [{ Select: "1", Data: 1 }], Vars: {}, Status: "running", Version: 3 },
     ...{ Lock: "t", LockUntil: 5, Attempt: 1, CreatedAt: 1, UpdatedAt: 1, LastError: "x", LastDetails: { Dta: 1 } },
   };
   test.each<[string, BodyName, object, string]>([
-    ["an answer that is put back", "PutBody", answer, "ID Data Selects Vars Lock"],
-    ["an answer in a PATCH", "PatchBody", answer, "ID Data Vars Lock"],
-    ["an answer in a heartbeat", "LockBody", answer, "Lock"],
-    ["an answer in a DELETE", "HolderBody", { ...answer, Lock: undefined }, ""],
+    ["an answer that is put back", "PutBody", response, "ID Data Selects Vars Lock"],
+    ["an answer in a PATCH", "PatchBody", response, "ID Data Vars Lock"],
+    ["an answer in a heartbeat", "LockBody", response, "Lock"],
+    ["an answer in a DELETE", "HolderBody", { ...response, Lock: undefined }, ""],
     ["a result of a select", "PutBody", inSelect({ Result: { Selcts: 1 } }), "Selects"],
     ["names of its own", "PutBody", { Data: 1, Note: 1, Tags: [], Type: 1, Date: 1 }, "Data"],
     ["names inside of Data", "PutBody", { Data: { Selcts: 1, data: 1, Data: 1 } }, "Data"],
@@ -104,7 +104,7 @@ describe("what has no effect", () => {
         ],
       }),
     ).toBe("Selects Spawn ignored Selects.Cases.Note ignored Spawn.Tags ignored Note");
-    expect(read("PutBody", answer)).not.toContain("ignored");
+    expect(read("PutBody", response)).not.toContain("ignored");
   });
 });
 

@@ -75,8 +75,8 @@ const member = (id: string) => ({ ID: id, Peer: `${id}:1`, API: `http://${id}` }
 const leads = () => [...nodes.values()].find(({ replica }) => replica.raft.role === "leader")?.id ?? "";
 
 test("only the leader sends Slct-Leader", async () => {
-  const answers = await Promise.all(ids.map((id) => at(id).get("/healthz")));
-  const said = answers.map(({ headers }) => headers.get("slct-leader"));
+  const responses = await Promise.all(ids.map((id) => at(id).get("/healthz")));
+  const said = responses.map(({ headers }) => headers.get("slct-leader"));
   expect(said).toEqual([expect.stringMatching(/^(free|busy)$/), null, null]);
 });
 
@@ -120,8 +120,8 @@ test("a member gets other addresses, asked of any node; a second time changes no
   expect((await at("n1").post("/cluster/members", member("n7"))).status).toBe(201);
   const moved = { Peer: "elsewhere:2", API: "http://elsewhere:8081" };
   for (const by of ["n2", "n1", "n3"]) {
-    const answer = await at(by).call("PUT", "/cluster/members/n7", moved);
-    expect([answer.status, answer.body]).toEqual([200, { ID: "n7", ...moved }]);
+    const response = await at(by).call("PUT", "/cluster/members/n7", moved);
+    expect([response.status, response.body]).toEqual([200, { ID: "n7", ...moved }]);
   }
   const { body } = await at("n1").get("/cluster");
   expect(body.Nodes?.at(-1)).toMatchObject({ ID: "n7", Peer: moved.Peer, Address: moved.API, Voter: false });
@@ -136,8 +136,8 @@ test("leadership goes where it is asked to go, asked of whom it leaves, of whom 
     ["n3", "n3"],
     ["n2", "n1"],
   ] as const) {
-    const answer = await at(by).post("/cluster/transfer", { To: to });
-    expect([answer.status, answer.body]).toEqual([200, { Leader: to }]);
+    const response = await at(by).post("/cluster/transfer", { To: to });
+    expect([response.status, response.body]).toEqual([200, { Leader: to }]);
     await until(() => leads() === to);
   }
 });

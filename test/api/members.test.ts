@@ -18,10 +18,10 @@ const member = { ID: "n4", Peer: "10.0.0.4:7001", API: "http://10.0.0.4:8081/" }
 
 describe("adding", () => {
   test("201 with the member as it is kept", async () => {
-    const answer = await http.post("/cluster/members", member);
-    expect(answer.status).toBe(201);
-    expect(answer.body).toEqual({ ...member, API: "http://10.0.0.4:8081" });
-    expect(answer.headers.get("slct-index")).toMatch(/^\d+$/);
+    const response = await http.post("/cluster/members", member);
+    expect(response.status).toBe(201);
+    expect(response.body).toEqual({ ...member, API: "http://10.0.0.4:8081" });
+    expect(response.headers.get("slct-index")).toMatch(/^\d+$/);
   });
 
   test.each([
@@ -64,8 +64,8 @@ describe("removing", () => {
 
 describe("transfer", () => {
   test("to whom leads already: 200", async () => {
-    const answer = await http.post("/cluster/transfer", { To: "memory" });
-    expect([answer.status, answer.body]).toEqual([200, { Leader: "memory" }]);
+    const response = await http.post("/cluster/transfer", { To: "memory" });
+    expect([response.status, response.body]).toEqual([200, { Leader: "memory" }]);
   });
 
   test("to a stranger: 404; to nobody: 400", async () => {

@@ -38,8 +38,8 @@ async function open(memory: Partial<MemoryLimits>) {
   onTestFinished(() => server.close());
   const ask = async <T>(method: string, path: string, body?: object) => {
     const headers = { "content-type": "application/json" };
-    const answer = await fetch(server.url + path, { method, headers, ...(body && { body: JSON.stringify(body) }) });
-    return { status: answer.status, body: (await answer.json()) as T & Partial<ProblemOut> };
+    const response = await fetch(server.url + path, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+    return { status: response.status, body: (await response.json()) as T & Partial<ProblemOut> };
   };
   return { server, ask };
 }

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openapiDocument } from "../../api/openapi/document.js";
 import { routes } from "../../api/routes.js";
 import { bodySchemas } from "../../api/schemas/bodies.js";
-import type { AnswerName } from "../../api/schemas/contract.js";
-import { answerSchemas } from "../../api/openapi/response-schemas.js";
+import type { ResponseName } from "../../api/schemas/contract.js";
+import { responseSchemas } from "../../api/openapi/response-schemas.js";
 import { Client, parked, ready, recv, select, send, statePath, unique } from "./behaviour/client.js";
 import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
@@ -87,11 +87,11 @@ describe("examples are right", () => {
     const isNew = route === "PUT /state/{id}";
     const target = path.replace("{id}", isNew ? `${id}-new` : id).replace("{chan}", unique("chan"));
     const headers = !isNew && path.includes("{id}") ? { "Slct-Lock": held?.Lock ?? "" } : {};
-    const answer = await http.call(method, target.replace("{node}", "n2"), example, { headers });
+    const response = await http.call(method, target.replace("{node}", "n2"), example, { headers });
     // The node in memory has no other members, and nobody is there to take a value.
-    expect([200, 201, 404, 409], answer.text).toContain(answer.status);
-    if (answer.status === 404) expect(path).toMatch(/^\/cluster/);
-    if (answer.status === 409) expect(answer.body.code).toBe("not_ready");
+    expect([200, 201, 404, 409], response.text).toContain(response.status);
+    if (response.status === 404) expect(path).toMatch(/^\/cluster/);
+    if (response.status === 409) expect(response.body.code).toBe("not_ready");
   });
 });
 
@@ -109,14 +109,14 @@ describe("real answers have the shape that is documented", () => {
   /** No answer has a member that is not documented; errors may. */
   function closed(): object {
     return Object.fromEntries(
-      Object.entries(answerSchemas).map(([name, schema]) => {
+      Object.entries(responseSchemas).map(([name, schema]) => {
         const open = name === "Problem" || !("properties" in schema);
         return [name, open ? schema : { ...schema, additionalProperties: false }];
       }),
     );
   }
 
-  function expectShape(name: AnswerName, value: unknown): void {
+  function expectShape(name: ResponseName, value: unknown): void {
     const validate = ajv.compile({ $ref: `slct#/components/schemas/${name}` });
     expect({ valid: validate(value), errors: validate.errors }).toEqual({ valid: true, errors: null });
   }
@@ -129,12 +129,12 @@ describe("real answers have the shape that is documented", () => {
       "PutAnswer",
       (await http.put(id, { Selects, Vars: {}, Data: 1, Spawn: [{ ID: `${id}x` }, { ID: id }] })).body,
     );
-    const handOuts = (await http.get(`/state/poll?prefix=${id}`)).body as readonly { Lock: string }[];
-    expectShape("HandOuts", handOuts);
+    const deliveries = (await http.get(`/state/poll?prefix=${id}`)).body as readonly { Lock: string }[];
+    expectShape("HandOuts", deliveries);
     const waited = await http.call("PUT", `${statePath(unique("shape"))}?wait=1`, { Selects: [ready("1")] });
     expectShape("PutOrHandOut", waited.body);
     expectShape("HandOut", waited.body);
-    const Lock = handOuts[0]?.Lock;
+    const Lock = deliveries[0]?.Lock;
     expectShape("Lease", (await http.post(`${statePath(id)}/lock`, { Lock, Details: 1 })).body);
     expectShape("PutAnswer", (await http.patch(id, { Lock, Hold: true, Callback })).body);
     expectShape("StateAnswer", (await http.delete(`${statePath(id)}/lock`, { Lock })).body);

@@ -18,7 +18,7 @@ function statusOf(method: string, path: string, headers: Record<string, string>)
   const own = JSON.parse(JSON.stringify(headers).replaceAll("PORT", String(server.port))) as typeof headers;
   return new Promise((resolve, reject) => {
     const sent = request(`${server.url}${path}`, { method, headers: own, agent: false });
-    sent.on("response", (answer) => resolve(answer.resume().statusCode ?? 0));
+    sent.on("response", (response) => resolve(response.resume().statusCode ?? 0));
     sent.on("error", reject).end();
   });
 }

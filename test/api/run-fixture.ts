@@ -12,7 +12,7 @@ import { cluster } from "../sdk/cluster-fixture.js";
 
 type Body = Partial<RunOut & RunsOut & TimelineOut & RetryOut & RunsChangedOut & FindingsOut & ProblemOut>;
 
-export interface Answered {
+export interface Responded {
   readonly status: number;
   readonly headers: Headers;
   readonly body: Body;
@@ -29,16 +29,16 @@ ajv.addSchema({ ...document, $id: "slct" });
  * @param request method and path, such as `POST /run/shop:order%2F1/cancel`
  * @param body a text is sent as it is
  */
-export async function ask(request: string, body?: object | string, init: RequestInit = {}): Promise<Answered> {
+export async function ask(request: string, body?: object | string, init: RequestInit = {}): Promise<Responded> {
   const [method = "", path = ""] = request.split(" ");
-  const answer = await cluster.fetch(`http://memory${path}`, {
+  const response = await cluster.fetch(`http://memory${path}`, {
     ...init,
     method,
     headers: { authorization: "Bearer slct_test", "content-type": "application/json", ...(init.headers as object) },
     ...(body !== undefined && { body: typeof body === "string" ? body : JSON.stringify(body) }),
   });
-  const { status, headers } = answer;
-  const text = await answer.text();
+  const { status, headers } = response;
+  const text = await response.text();
   expect(text).not.toMatch(path.startsWith("/queue/") ? /"seed"/ : /"(seed|lock)"/i);
   const [bare = ""] = path.split("?");
   const route =
@@ -50,7 +50,7 @@ export async function ask(request: string, body?: object | string, init: Request
           .replace(/^\/definition\/[^/]+/, "/definition/{type}")
           .replace(/^\/queue\/[^/]+/, "/queue/{queue}");
   if (route in document.paths && status !== 403) {
-    const type = answer.ok ? "application/json" : "application/problem+json";
+    const type = response.ok ? "application/json" : "application/problem+json";
     const parts = ["paths", route, method.toLowerCase(), "responses", String(status), "content", type, "schema"];
     const validate = ajv.getSchema(
       `slct#/${parts.map((one) => encodeURIComponent(one.replaceAll("/", "~1"))).join("/")}`,
@@ -64,8 +64,8 @@ export async function ask(request: string, body?: object | string, init: Request
 export const run = (id: string): string => `/run/shop:${encodeURIComponent(id)}`;
 
 /** As {@link ask}, and lets the workers do what follows. */
-export async function change(...request: Parameters<typeof ask>): Promise<Answered> {
-  const answered = await ask(...request);
+export async function change(...request: Parameters<typeof ask>): Promise<Responded> {
+  const responded = await ask(...request);
   await cluster.untilQuiescent();
-  return answered;
+  return responded;
 }

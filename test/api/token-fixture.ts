@@ -7,7 +7,7 @@ import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
 
-export interface Answered {
+export interface Responded {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
 }
@@ -33,18 +33,18 @@ export class TokenFixture {
   }
 
   /** @param request method and path */
-  async ask(token: string, request: string, body?: object, requestId?: string): Promise<Answered> {
+  async ask(token: string, request: string, body?: object, requestId?: string): Promise<Responded> {
     const [method = "", path = ""] = request.split(" ");
     const headers = {
       authorization: `Bearer ${token}`,
       ...(body && { "content-type": "application/json" }),
       ...(requestId !== undefined && { "request-id": requestId }),
     };
-    const answer = await fetch(this.server.url + path, {
+    const response = await fetch(this.server.url + path, {
       method,
       headers,
       ...(body && { body: JSON.stringify(body) }),
     });
-    return { status: answer.status, body: (await answer.json()) as Answered["body"] };
+    return { status: response.status, body: (await response.json()) as Responded["body"] };
   }
 }

@@ -44,6 +44,8 @@ test.each([
 ])("behind a sidecar, %s with %j gets %i", async (path, own, status) => {
   api.use({ a: "read a:" });
   const headers = { host: "slct.prod.svc.cluster.local:8081", ...own };
-  const [answer] = (await once(get(api.server.url + path, { headers, agent: false }), "response")) as [IncomingMessage];
-  expect(answer.resume().statusCode).toBe(status);
+  const [response] = (await once(get(api.server.url + path, { headers, agent: false }), "response")) as [
+    IncomingMessage,
+  ];
+  expect(response.resume().statusCode).toBe(status);
 });

@@ -24,8 +24,8 @@ test.each([
   await cluster.client.putState("old", {});
   const [method = "", path] = route.split(" ");
   const headers = { "content-type": "application/json" };
-  const answer = await cluster.fetch(`http://memory${path}`, { method, headers, body: JSON.stringify(body) });
-  expect([answer.ok, answer.headers.get("slct-warning")]).toEqual([true, warning]);
+  const response = await cluster.fetch(`http://memory${path}`, { method, headers, body: JSON.stringify(body) });
+  expect([response.ok, response.headers.get("slct-warning")]).toEqual([true, warning]);
 });
 
 test.each([

@@ -3,7 +3,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { parseReturned, renderHandOut } from "../../api/wire/callback.js";
+import { parseReturned, renderDelivery } from "../../api/wire/callback.js";
 import { problems } from "../../api/error-table.js";
 import { problemBody, refusalError, toProblem } from "../../api/problem.js";
 import { cursorOf, cursorText, parseQuery } from "../../api/wire/query.js";
@@ -130,7 +130,7 @@ describe("a hand-out", () => {
   const two = '{"Select":"2","Case":1,"Op":3,"Ok":true,"At":8,"Index":4}';
 
   test("is this text", () => {
-    expect(renderHandOut({ state, data: raw('{"b":1.0}') }).toString()).toBe(
+    expect(renderDelivery({ state, data: raw('{"b":1.0}') }).toString()).toBe(
       '{"ID":"a/b","Data":{"b":1.0},"Selects":[' +
         `{"ID":"1","Cases":[{"Op":1,"Chan":"c"}],"Choice":"random","Result":${one}},` +
         `{"ID":"2","Cases":[{"Op":2,"Chan":null,"Data":null,"NotBefore":8},{"Op":3,"At":7}],"Choice":"order","Result":${two}}` +
@@ -142,7 +142,9 @@ describe("a hand-out", () => {
 
   test("of a callback that failed says when, and when the next call comes", () => {
     const failed = { ...state, lastErrorAtMs: 10, delayed: { untilMs: 20, deadlineKey: "k" } };
-    expect(renderHandOut({ state: failed }).toString()).toContain('"LastError":"502","LastErrorAt":10,"NextCallAt":20');
+    expect(renderDelivery({ state: failed }).toString()).toContain(
+      '"LastError":"502","LastErrorAt":10,"NextCallAt":20',
+    );
   });
 
   test("returned by a callback it is a put-back under its lock", () => {
@@ -212,7 +214,7 @@ describe("a hand-out", () => {
     const body = raw(`{"Callback":{"Type":1,"URI":"${uri}","Retry":${retry}}}`);
     const { callback } = parseReturned(state, body) as PutCommand;
     expect(callback).toEqual(retryMs === undefined ? { type: 1, uri } : { type: 1, uri, retryMs });
-    const sent = renderHandOut({ state: { ...state, ...(callback && { callback }) } }).toString();
+    const sent = renderDelivery({ state: { ...state, ...(callback && { callback }) } }).toString();
     expect(sent.includes(`"Retry":{"For":${retryMs}}`)).toBe(retryMs !== undefined);
   });
 

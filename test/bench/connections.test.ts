@@ -74,7 +74,7 @@ describe("gRPC", () => {
     return connection;
   }
 
-  function answer(stream: ServerHttp2Stream, message: Buffer): void {
+  function respond(stream: ServerHttp2Stream, message: Buffer): void {
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
     const head = Buffer.alloc(5);
@@ -85,7 +85,7 @@ describe("gRPC", () => {
   test("makes calls with more bytes in total than the flow control windows of both sides", async () => {
     const connection = await grpc((stream, path, prefixed) => {
       expect(prefixed.readUInt32BE(1)).toBe(prefixed.length - 5);
-      answer(stream, Buffer.concat([Buffer.from(path), prefixed.subarray(5), Buffer.alloc(100_000, "y")]));
+      respond(stream, Buffer.concat([Buffer.from(path), prefixed.subarray(5), Buffer.alloc(100_000, "y")]));
     });
     for (let n = 0; n < 30; n++) {
       const message = Buffer.alloc(10_000 + n, "x");

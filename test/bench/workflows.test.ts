@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { WrongAnswer } from "../../tools/bench/load/workload.js";
+import { WrongResponse } from "../../tools/bench/load/workload.js";
 import { parseOptions } from "../../tools/bench/options.js";
 import { growth } from "../../tools/bench/runs/kept-runs.js";
 import { ratios } from "../../tools/bench/runs/workflows.js";
@@ -52,8 +52,8 @@ function engine(times: number): Engine {
 test.each(workflowLoads)("$name fails if work is lost or done twice", async (load) => {
   const measure = (times: number) => measureRound(engine(times), load, { seconds: 0, connections: 2 });
   expect((await measure(1)).perSecond).toBeGreaterThan(0);
-  await expect(measure(0)).rejects.toThrow(WrongAnswer);
-  await expect(measure(2)).rejects.toThrow(WrongAnswer);
+  await expect(measure(0)).rejects.toThrow(WrongResponse);
+  await expect(measure(2)).rejects.toThrow(WrongResponse);
 });
 
 test("the growth of memory leaves out the first half, in which caches fill", () => {

@@ -82,7 +82,7 @@ export function build(voters: readonly string[] = ["n1"]) {
       applyCpuSeconds: ignored,
     },
     ...{ raft, log, store, machine, nowMs: 5000, time: { ...systemTime, nowMs: () => clock.ms } },
-    host: {
+    context: {
       beforeTurn: () => undefined,
       send: (message) => sent.push(message),
       onApplied: ({ command, nowMs }) => {

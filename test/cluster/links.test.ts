@@ -11,8 +11,8 @@ afterEach(() => cluster.close());
 test("a request that was lost with a link is sent again as soon as the link is up", async () => {
   const follower = ids.find((id) => id !== cluster.leader()) ?? "";
   cluster.network.isolate(follower);
-  const answer = cluster.node(follower).submit({ kind: "make", chan: "c", buffer: 1 });
+  const response = cluster.node(follower).submit({ kind: "make", chan: "c", buffer: 1 });
   for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve));
   cluster.network.heal();
-  expect((await answer).outcome).toMatchObject({ ok: true });
+  expect((await response).outcome).toMatchObject({ ok: true });
 });

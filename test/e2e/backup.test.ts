@@ -13,7 +13,7 @@ import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.js";
 import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
-import { TestCluster, waitFor } from "./harness.js";
+import { ProcessCluster, waitFor } from "./harness.js";
 import { Load } from "./load.js";
 import { agreedHash } from "./replicas.js";
 import { clusterFile } from "./vitals.js";
@@ -23,7 +23,7 @@ const mainFile = join(dist, "src", "main.js");
 const restoreScript = join(dist, "scripts", "restore.js");
 
 let root: string;
-let clusters: TestCluster[];
+let clusters: ProcessCluster[];
 let stray: ChildProcess | undefined;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "slct-e2e-"));
@@ -40,22 +40,22 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-async function open(): Promise<TestCluster> {
-  const cluster = await TestCluster.open(3);
+async function open(): Promise<ProcessCluster> {
+  const cluster = await ProcessCluster.open(3);
   clusters.push(cluster);
   return cluster;
 }
 
-async function backUp(cluster: TestCluster, node: string, name: string): Promise<Inspected> {
-  const answer = await fetch(`${cluster.member(node).api}/cluster/backup`);
-  expect(answer.status).toBe(200);
+async function backUp(cluster: ProcessCluster, node: string, name: string): Promise<Inspected> {
+  const response = await fetch(`${cluster.member(node).api}/cluster/backup`);
+  expect(response.status).toBe(200);
   const file = join(root, name);
-  await pipeline(Readable.fromWeb(answer.body as Parameters<typeof Readable.fromWeb>[0]), createWriteStream(file));
+  await pipeline(Readable.fromWeb(response.body as Parameters<typeof Readable.fromWeb>[0]), createWriteStream(file));
   return inspectArchive(file);
 }
 
 /** Writes states and channels of each kind. @returns the lock of the state `held` */
-async function fill(cluster: TestCluster): Promise<string> {
+async function fill(cluster: ProcessCluster): Promise<string> {
   const put = (id: string, body: object) => cluster.call(`/state/${id}`, { method: "PUT", body });
   await put("held", { Data: { deep: ["1.0", 1] }, Vars: { step: 1 }, Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] });
   const poll = await cluster.call<{ Lock: string }[]>("/state/poll?prefix=held&lease=3600");
@@ -82,7 +82,7 @@ interface Listed {
   readonly CreatedAt: number;
 }
 
-async function listed(cluster: TestCluster): Promise<Listed[]> {
+async function listed(cluster: ProcessCluster): Promise<Listed[]> {
   const states: Listed[] = [];
   for (let cursor: string | null = ""; cursor !== null;) {
     const from: string = cursor === "" ? "" : `&cursor=${encodeURIComponent(cursor)}`;
@@ -94,13 +94,13 @@ async function listed(cluster: TestCluster): Promise<Listed[]> {
 }
 
 /** All channels except those of the load. */
-async function channels(cluster: TestCluster): Promise<unknown[]> {
+async function channels(cluster: ProcessCluster): Promise<unknown[]> {
   const { body } = await cluster.call<{ Channels: { Chan: string }[] }>("/channel?limit=1000");
   return body.Channels.filter(({ Chan }) => !Chan.startsWith("load-"));
 }
 
 /** @returns the states that were compared */
-async function expectSame(old: TestCluster, restored: TestCluster, { header }: Inspected): Promise<Set<string>> {
+async function expectSame(old: ProcessCluster, restored: ProcessCluster, { header }: Inspected): Promise<Set<string>> {
   const there = await listed(restored);
   const names = new Set(there.map(({ ID }) => ID));
   const missing = (await listed(old)).filter(({ ID, CreatedAt }) => CreatedAt < header.nowMs && !names.has(ID));
@@ -116,7 +116,7 @@ async function expectSame(old: TestCluster, restored: TestCluster, { header }: I
   return names;
 }
 
-function logOf(cluster: TestCluster, node: string): string {
+function logOf(cluster: ProcessCluster, node: string): string {
   return readFileSync(join(cluster.dir, node, "node.log"), "utf8");
 }
 
@@ -139,7 +139,7 @@ test("a backup that is made under load is restored as a new cluster with every r
   const { stdout } = await promisify(execFile)(process.execPath, [restoreScript, ...flags]);
   expect(stdout).toContain(`${archive.trailer.records} records of cluster ${clusterFile(old).clusterId} (n1, n2, n3)`);
   await expect(promisify(execFile)(process.execPath, [restoreScript, ...flags])).rejects.toThrow(/is not empty/);
-  const restored = TestCluster.over(dir, port, 3);
+  const restored = ProcessCluster.over(dir, port, 3);
   clusters.push(restored);
   await restored.startAll();
   const compared = await expectSame(old, restored, archive);

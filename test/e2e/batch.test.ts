@@ -1,9 +1,9 @@
 /** Batches whose requests share log entries, on real nodes. */
 import { expect, onTestFinished, test } from "vitest";
-import { TestCluster, waitFor } from "./harness.js";
+import { ProcessCluster, waitFor } from "./harness.js";
 import { agreedHash } from "./replicas.js";
 
-interface Answer {
+interface TestResponse {
   readonly Status: number;
   readonly Index: number;
   readonly Body: { readonly Data?: number };
@@ -14,15 +14,15 @@ const sends = (chan: string) => [
   { Method: "PUT", Path: `/channel/${chan}`, Body: { Buffer: 1000 } },
   ...numbers.map((Data) => ({ Method: "POST", Path: `/channel/${chan}/send`, Body: { Data } })),
 ];
-const entriesOf = (answers: readonly Answer[]) => new Set(answers.map(({ Index }) => Index)).size;
+const entriesOf = (responses: readonly TestResponse[]) => new Set(responses.map(({ Index }) => Index)).size;
 
 async function open(size: number, flags: readonly string[] = []) {
-  const cluster = await TestCluster.open(size, flags);
+  const cluster = await ProcessCluster.open(size, flags);
   onTestFinished(() => cluster.close());
   const batch = (id: string, Requests: readonly object[], ShareIndex = true) =>
     waitFor("all answers", async () => {
       const call = { method: "POST", headers: { "request-id": id }, body: { Requests, ShareIndex } };
-      const { Answers } = (await cluster.call<{ Answers: Answer[] }>("/batch", call)).body;
+      const { Answers } = (await cluster.call<{ Answers: TestResponse[] }>("/batch", call)).body;
       return Answers.every(({ Status }) => Status < 500) && Answers;
     });
   return { cluster, batch };
@@ -43,9 +43,9 @@ test("each value is there once after a killed leader, a restart of all nodes and
   for (const chan of chans) {
     await batch(chan, sends(chan));
     const recv = { Method: "POST", Path: `/channel/${chan}/recv` };
-    const answers = await batch(`from-${chan}`, Array<object>(numbers.length + 1).fill(recv));
-    expect(answers.pop()?.Status).toBe(409);
-    expect(new Set(answers.map(({ Body }) => Body.Data))).toEqual(new Set(numbers));
+    const responses = await batch(`from-${chan}`, Array<object>(numbers.length + 1).fill(recv));
+    expect(responses.pop()?.Status).toBe(409);
+    expect(new Set(responses.map(({ Body }) => Body.Data))).toEqual(new Set(numbers));
   }
   await agreedHash(cluster);
 });

@@ -96,8 +96,8 @@ async function work(members: readonly LocalNode[]): Promise<void> {
   const poll = async (member: LocalNode): Promise<void> => {
     const demand = { kind: "demand", for: "poll", prefix: "p", max: 1, leaseMs: 1000, park: true } as const;
     const { outcome } = await member.submitAndWait((ref) => ({ ...demand, ref }), { waitMs: 50, signal: never });
-    const handOuts = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
-    for (const { state } of handOuts) {
+    const deliveries = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
+    for (const { state } of deliveries) {
       if (state.lock !== undefined) await member.submit(put(state.id, { lock: state.lock.token }));
     }
   };

@@ -20,7 +20,7 @@ import { tokenHeader } from "../../src/cli/local/cluster-status.js";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 
-export interface Answer<T = unknown> {
+export interface TestResponse<T = unknown> {
   readonly status: number;
   readonly headers: Headers;
   readonly body: T;
@@ -39,7 +39,7 @@ export interface Call {
 }
 
 const retryMs = 50;
-const answersWithinMs = 30_000;
+const responsesWithinMs = 30_000;
 
 /**
  * Waits until `ask` returns a value other than undefined and false.
@@ -48,19 +48,19 @@ const answersWithinMs = 30_000;
 export async function waitFor<T>(
   what: string,
   ask: () => Promise<T | undefined | false> | T | undefined | false,
-  withinMs = answersWithinMs,
+  withinMs = responsesWithinMs,
 ): Promise<T> {
   const end = performance.now() + withinMs;
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined && answer !== false) return answer;
+    const response = await ask();
+    if (response !== undefined && response !== false) return response;
     if (performance.now() > end) throw new Error(`waited ${withinMs} ms for ${what}`);
     await pause(retryMs);
   }
 }
 
 /** A data directory and the processes that use it. */
-export class TestCluster {
+export class ProcessCluster {
   readonly dir: string;
   readonly port: number;
   readonly #size: number;
@@ -84,8 +84,8 @@ export class TestCluster {
     size: number,
     flags: readonly string[] = [],
     within: (dir: string) => readonly string[] = () => [],
-  ): Promise<TestCluster> {
-    const cluster = new TestCluster(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(size), size);
+  ): Promise<ProcessCluster> {
+    const cluster = new ProcessCluster(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(size), size);
     try {
       await cluster.startAll(flags, within(cluster.dir));
     } catch (error) {
@@ -96,8 +96,8 @@ export class TestCluster {
   }
 
   /** A cluster of `size` nodes with an existing directory. Its nodes are not started yet. */
-  static over(dir: string, port: number, size: number): TestCluster {
-    return new TestCluster(dir, port, size);
+  static over(dir: string, port: number, size: number): ProcessCluster {
+    return new ProcessCluster(dir, port, size);
   }
 
   async startAll(flags: readonly string[] = [], within: readonly string[] = []): Promise<ClusterChild> {
@@ -118,8 +118,8 @@ export class TestCluster {
     this.#members.set(id, node);
     this.#nodes.push(node);
     await waitFor(`${id} to be ready`, async () => {
-      const answer = await this.#ask(id, "/readyz", {});
-      return !(answer instanceof Error) && answer.status === 200;
+      const response = await this.#ask(id, "/readyz", {});
+      return !(response instanceof Error) && response.status === 200;
     });
   }
 
@@ -192,7 +192,7 @@ export class TestCluster {
    * next node.
    * @throws Error after 30 s
    */
-  async call<T = unknown>(path: string, call: Call = {}): Promise<Answer<T>> {
+  async call<T = unknown>(path: string, call: Call = {}): Promise<TestResponse<T>> {
     const { method = "GET", body, once = false } = call;
     const headers = new Headers({ ...tokenHeader(), ...call.headers });
     if (body !== undefined && !headers.has("content-type")) headers.set("content-type", "application/json");
@@ -200,28 +200,32 @@ export class TestCluster {
       headers.set("request-id", `e2e-${process.pid}-${++this.#requests}`);
     const first = call.node ?? this.#last;
     const order = once ? [first] : [first, ...this.ids.filter((id) => id !== first)];
-    const end = performance.now() + answersWithinMs;
+    const end = performance.now() + responsesWithinMs;
     for (let n = 0; ; n++) {
       const node = order[n % order.length] ?? first;
       const text = typeof body === "string" ? body : JSON.stringify(body);
-      const answer = await this.#ask<T>(node, path, { method, headers, ...(body === undefined ? {} : { body: text }) });
-      const isOpen = answer instanceof Error || answer.status === 503 || answer.status === 504;
+      const response = await this.#ask<T>(node, path, {
+        method,
+        headers,
+        ...(body === undefined ? {} : { body: text }),
+      });
+      const isOpen = response instanceof Error || response.status === 503 || response.status === 504;
       if (isOpen && !once) {
-        if (performance.now() > end) throw new Error(`no answer to ${method} ${path} within ${answersWithinMs} ms`);
+        if (performance.now() > end) throw new Error(`no answer to ${method} ${path} within ${responsesWithinMs} ms`);
         await pause(retryMs);
         continue;
       }
-      if (answer instanceof Error) throw answer;
+      if (response instanceof Error) throw response;
       this.#last = node;
-      return answer;
+      return response;
     }
   }
 
-  async #ask<T>(node: string, path: string, init: RequestInit): Promise<Answer<T> | Error> {
+  async #ask<T>(node: string, path: string, init: RequestInit): Promise<TestResponse<T> | Error> {
     try {
       const response = await fetch(`${this.member(node).api}${path}`, {
         ...init,
-        signal: AbortSignal.timeout(answersWithinMs),
+        signal: AbortSignal.timeout(responsesWithinMs),
       });
       const text = await response.text();
       const isJson = /json/.test(response.headers.get("content-type") ?? "");

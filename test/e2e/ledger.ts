@@ -3,7 +3,7 @@
  * end the cluster must have all acknowledged writes and no refused ones.
  */
 import { randomBytes } from "node:crypto";
-import type { TestCluster } from "./harness.js";
+import type { ProcessCluster } from "./harness.js";
 
 /** Error codes which promise that nothing was done. */
 const untouched = new Set(["no_leader", "overloaded"]);
@@ -28,11 +28,11 @@ export class Ledger {
   /** Names of the refused writes by error code. */
   readonly refused = new Map<string, string[]>();
   readonly unknown: string[] = [];
-  readonly #cluster: TestCluster;
+  readonly #cluster: ProcessCluster;
   readonly #chan = `${this.prefix}chan`;
   #writes = 0;
 
-  constructor(cluster: TestCluster) {
+  constructor(cluster: ProcessCluster) {
     this.#cluster = cluster;
   }
 

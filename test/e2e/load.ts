@@ -6,7 +6,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { tokenHeader } from "../../src/cli/local/cluster-status.js";
 import { nameOf } from "../../tools/names.js";
-import type { TestCluster } from "./harness.js";
+import type { ProcessCluster } from "./harness.js";
 
 export interface Written {
   /** Number of acknowledged writes. */
@@ -30,7 +30,7 @@ const receivers = 8;
 export class Load {
   readonly #prefix = `load-${randomBytes(4).toString("hex")}-`;
   readonly #chan = `${this.#prefix}chan`;
-  readonly #cluster: TestCluster;
+  readonly #cluster: ProcessCluster;
   readonly #states: string[] = [];
   readonly #values: string[] = [];
   readonly #acknowledgedMs: number[] = [];
@@ -45,7 +45,7 @@ export class Load {
    * Starts `writers` parallel writers, which use the nodes in turn. A failed write is repeated with the same Request-Id
    * at the next node until it is acknowledged.
    */
-  constructor(cluster: TestCluster, writers: number) {
+  constructor(cluster: ProcessCluster, writers: number) {
     this.#cluster = cluster;
     this.#size = writers;
     this.#writers = this.#open().then(() =>
@@ -147,26 +147,29 @@ export class Load {
   /** @returns the reason why the write was not acknowledged; undefined if it was */
   async #ask(name: string, isSend: boolean, api: string): Promise<string | undefined> {
     const body = isSend ? { Data: name } : { Data: name, Selects: [{ ID: "1", Cases: [] }] };
-    let answer: Response;
+    let response: Response;
     try {
-      answer = await fetch(isSend ? `${api}/channel/${this.#chan}/send` : `${api}/state/${encodeURIComponent(name)}`, {
-        method: isSend ? "POST" : "PUT",
-        headers: {
-          ...tokenHeader(),
-          "content-type": "application/json",
-          "request-id": createHash("sha256").update(name).digest("hex"),
+      response = await fetch(
+        isSend ? `${api}/channel/${this.#chan}/send` : `${api}/state/${encodeURIComponent(name)}`,
+        {
+          method: isSend ? "POST" : "PUT",
+          headers: {
+            ...tokenHeader(),
+            "content-type": "application/json",
+            "request-id": createHash("sha256").update(name).digest("hex"),
+          },
+          body: JSON.stringify(body),
+          signal: AbortSignal.timeout(tryMs),
         },
-        body: JSON.stringify(body),
-        signal: AbortSignal.timeout(tryMs),
-      });
-      await answer.arrayBuffer();
+      );
+      await response.arrayBuffer();
     } catch (error) {
       // The connection broke, or the node is down.
       const { code, name: kind } = ((error as Error).cause ?? error) as { code?: string; name: string };
       return code ?? kind;
     }
-    if (answer.status < 300) return undefined;
-    if (answer.status === 503 || answer.status === 504) return String(answer.status);
-    throw new Error(`${name} was refused: ${answer.status}`);
+    if (response.status < 300) return undefined;
+    if (response.status === 503 || response.status === 504) return String(response.status);
+    throw new Error(`${name} was refused: ${response.status}`);
   }
 }

@@ -10,7 +10,7 @@ import { openCluster } from "../../src/cli/local/cluster-file.js";
 import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
 import { mainFile } from "../../src/cli/local/node-process.js";
 import { builtFile } from "../../src/cli/local/project.js";
-import { TestCluster } from "./harness.js";
+import { ProcessCluster } from "./harness.js";
 import { channelOf, closed, farAhead, hasLimits, held, limited, pathOf, states, stock } from "./released/contents.js";
 import { needs } from "../needs.js";
 
@@ -44,7 +44,7 @@ async function restore(folder: string, root: string): Promise<number> {
   return port;
 }
 
-async function expectLimits(cluster: TestCluster): Promise<void> {
+async function expectLimits(cluster: ProcessCluster): Promise<void> {
   const statusOf = async (name: string) => (await cluster.call<{ Status: string }>(pathOf(limited + name))).body.Status;
   const statuses = () => Promise.all(["first", "second", "late", "paused"].map(statusOf));
   const force = (name: string, body = {}) =>
@@ -64,10 +64,10 @@ const cases = versions.flatMap((version) => [
 
 describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open }) => {
   const folder = join(released, version);
-  let cluster: TestCluster;
+  let cluster: ProcessCluster;
   beforeAll(async () => {
     const root = mkdtempSync(join(tmpdir(), "slct-released-"));
-    cluster = TestCluster.over(root, await open(folder, root), 1);
+    cluster = ProcessCluster.over(root, await open(folder, root), 1);
     await cluster.startBuild("n1", mainFile);
   });
   afterAll(() => cluster.close());

@@ -1,5 +1,5 @@
 /** Checks that without load, all nodes have applied the same entries and hold the same records. */
-import { waitFor, type TestCluster } from "./harness.js";
+import { waitFor, type ProcessCluster } from "./harness.js";
 
 interface NodeStatus {
   readonly ID: string;
@@ -12,7 +12,7 @@ interface NodeStatus {
  * @throws Error when hashes differ at the same index, or the indexes stay different
  */
 export async function agreedHash(
-  cluster: TestCluster,
+  cluster: ProcessCluster,
   withinMs = 30_000,
   ids = cluster.ids,
 ): Promise<{ index: number; hash: string }> {
@@ -30,7 +30,7 @@ export async function agreedHash(
   );
 }
 
-async function ownStatus(cluster: TestCluster, id: string): Promise<NodeStatus> {
+async function ownStatus(cluster: ProcessCluster, id: string): Promise<NodeStatus> {
   const { body } = await cluster.call<{ Nodes: NodeStatus[] }>("/cluster", { node: id, once: true });
   const own = body.Nodes.find((node) => node.ID === id);
   if (own === undefined) throw new Error(`${id} does not list itself`);

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { isAlive, TestCluster, waitFor } from "./harness.js";
+import { isAlive, ProcessCluster, waitFor } from "./harness.js";
 import { Load } from "./load.js";
 import { agreedHash } from "./replicas.js";
 
@@ -19,7 +19,7 @@ const writers = 8;
 /** Number of attempts, because a kill may come after the end of the snapshot. */
 const killsMax = 5;
 
-let cluster: TestCluster | undefined;
+let cluster: ProcessCluster | undefined;
 afterEach(async () => {
   await cluster?.close();
   cluster = undefined;
@@ -33,14 +33,14 @@ interface Said {
 }
 
 /** The log of the node, from line `from` on. */
-function said(of: TestCluster, id: string, from = 0): Said[] {
+function said(of: ProcessCluster, id: string, from = 0): Said[] {
   const file = join(of.dir, id, "node.log");
   // The last line may be incomplete.
   const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(from, -1) : [];
   return lines.map((line) => JSON.parse(line) as Said);
 }
 
-async function fill(of: TestCluster, round: number): Promise<void> {
+async function fill(of: ProcessCluster, round: number): Promise<void> {
   let next = 0;
   const write = async () => {
     for (let n = next++; n < states; n = next++) {
@@ -55,7 +55,7 @@ async function fill(of: TestCluster, round: number): Promise<void> {
  * Starts the node and kills it when it has a part of the snapshot.
  * @returns whether the snapshot was still incomplete
  */
-async function killDuringSnapshot(of: TestCluster, id: string): Promise<boolean> {
+async function killDuringSnapshot(of: ProcessCluster, id: string): Promise<boolean> {
   const from = said(of, id).length;
   // The script fails, because it waits until the node is ready, and the node is killed before.
   const started = of.start(id, flags).catch(() => undefined);
@@ -69,7 +69,7 @@ async function killDuringSnapshot(of: TestCluster, id: string): Promise<boolean>
 }
 
 test("H8 H17 a node that was down gets a snapshot under load, is killed during it, and then continues it", async () => {
-  cluster = await TestCluster.open(3, flags);
+  cluster = await ProcessCluster.open(3, flags);
   const leader = await cluster.leader();
   const away = cluster.ids.find((id) => id !== leader) ?? "";
   const load = new Load(cluster, 2);
@@ -83,7 +83,7 @@ test("H8 H17 a node that was down gets a snapshot under load, is killed during i
   const from = said(cluster, away).length;
   await cluster.start(away, flags);
   expect(said(cluster, away, from).map(({ event }) => event)).toContain("snapshot.installed");
-  const sent = cluster.ids.flatMap((id) => said(cluster as TestCluster, id));
+  const sent = cluster.ids.flatMap((id) => said(cluster as ProcessCluster, id));
   expect(sent.some(({ event, resumed }) => event === "snapshot.sending" && resumed === true)).toBe(true);
   await load.stop();
   expect(await load.missing()).toEqual([]);

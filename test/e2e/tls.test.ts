@@ -65,9 +65,9 @@ async function start(...flags: readonly string[]): Promise<string> {
 /** The status, and who the certificate is for. */
 async function ask(url: string): Promise<string> {
   const sent = request(url, { rejectUnauthorized: false, agent: false }).end();
-  const [answer] = (await once(sent, "response")) as [{ statusCode: number; resume(): void }];
-  answer.resume();
-  return `${answer.statusCode} ${String((sent.socket as TLSSocket).getPeerCertificate().subject.CN)}`;
+  const [response] = (await once(sent, "response")) as [{ statusCode: number; resume(): void }];
+  response.resume();
+  return `${response.statusCode} ${String((sent.socket as TLSSocket).getPeerCertificate().subject.CN)}`;
 }
 
 test.runIf(needs("openssl"))("HTTPS", async () => {

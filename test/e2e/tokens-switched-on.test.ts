@@ -9,7 +9,7 @@ import { hashOf } from "../../api/access/tokens.js";
 import { mainFile } from "../../src/cli/local/node-process.js";
 import { cleanUp } from "../cluster/cleanup.js";
 import { receive } from "../cluster/callbacks/receiver.js";
-import { TestCluster, waitFor } from "./harness.js";
+import { ProcessCluster, waitFor } from "./harness.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-tokens-"));
 const file = join(dir, "tokens");
@@ -18,11 +18,11 @@ const write = (rights: Readonly<Record<string, string>>) => {
   writeFileSync(file, lines.join(""));
 };
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
   write({ ops: "admin", a: "states=2 write a: both:", b: "write b: both:" });
   vi.stubEnv("SLCT_TOKEN", "ops");
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
 });
 afterAll(async () => {
   await cleanUp();

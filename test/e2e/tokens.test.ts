@@ -12,14 +12,14 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { hashOf } from "../../api/access/tokens.js";
 import { createClient, isSlctError } from "../../sdk/client.js";
 import { object, process, worker } from "../../sdk/sdk.js";
-import { TestCluster, waitFor } from "./harness.js";
+import { ProcessCluster, waitFor } from "./harness.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-tokens-"));
 const file = join(dir, "tokens");
 const write = (...lines: readonly (readonly [token: string, rights: string])[]) =>
   writeFileSync(file, lines.map(([token, rights]) => `${token} ${rights} ${hashOf(token)}\n`).join(""));
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 const clientOf = (token: string) =>
   createClient({ endpoints: cluster.ids.map((id) => cluster.member(id).api), token, retry: { timeoutMs: 20_000 } });
 
@@ -27,7 +27,7 @@ beforeAll(async () => {
   write(["shop", "write order/ account/ account.message/"], ["boss", "admin"]);
   // The script that starts the nodes asks them, too.
   env["SLCT_TOKEN"] = "boss";
-  cluster = await TestCluster.open(3, ["--tokens-file", file]);
+  cluster = await ProcessCluster.open(3, ["--tokens-file", file]);
 });
 afterAll(async () => {
   await cluster.close();

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Random } from "../../tools/random.js";
-import { TestCluster } from "../e2e/harness.js";
+import { ProcessCluster } from "../e2e/harness.js";
 import { agreedHash } from "../e2e/replicas.js";
 import { gauge } from "../e2e/vitals.js";
 
@@ -12,9 +12,9 @@ const clients = 16;
 const operations = 500;
 const chanCount = 20;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
 });
 afterAll(() => cluster.close());
 

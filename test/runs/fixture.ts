@@ -15,12 +15,12 @@ export function startWorker(options: Omit<WorkerOptions, "client">, start = work
   const kill = () => void (isDead = true);
   onTestFinished(kill);
   const fetch: Fetch = async (url, init) => {
-    const answer = isDead
+    const response = isDead
       ? never
       : await own
           .fetch(url, init)
           .catch((error: unknown) => (init.signal?.aborted ? Promise.reject(error as Error) : never));
-    return isDead ? never : answer;
+    return isDead ? never : response;
   };
   const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
   const client = connect?.({ endpoints: "http://memory", fetch, clock: own.time, retry }) ?? own.newClient({ fetch });

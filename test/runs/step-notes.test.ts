@@ -8,7 +8,7 @@ import { pass, startWorker } from "./fixture.js";
 
 useTestCluster();
 
-const answer = { score: 0.93, usage: { inputTokens: 3, outputTokens: 4 }, content: [{ type: "text", text: "hi" }] };
+const response = { score: 0.93, usage: { inputTokens: 3, outputTokens: 4 }, content: [{ type: "text", text: "hi" }] };
 
 const copies = (length: number) => ({ list: Array.from({ length }, () => ({ path: [] })) });
 
@@ -30,14 +30,14 @@ async function steps(id = "main/1", client = cluster.client): Promise<object[]> 
 }
 
 async function likeAnAgent(p: ProcessContext): Promise<null> {
-  await p.step("model", () => answer);
+  await p.step("model", () => response);
   await p.step("~ui", () => "drawn");
   return null;
 }
 
 async function withNotes(p: ProcessContext): Promise<null> {
   await p.step("log", () => "noise", { notes: () => ({ hidden: true }) });
-  await p.step("rate", () => answer, { notes: ({ usage }) => ({ summary: { path: ["score"] }, counts: usage }) });
+  await p.step("rate", () => response, { notes: ({ usage }) => ({ summary: { path: ["score"] }, counts: usage }) });
   return null;
 }
 
@@ -46,7 +46,7 @@ const rated = [{ Name: "rate", Output: 0.93, Tokens: { Input: 3, Output: 4 } }];
 test.each(["timeline", "result"] as const)("steps named as those of an agent show their results: %s", async (keep) => {
   await start(likeAnAgent, keep);
   expect(await steps()).toEqual([
-    { Name: "model", Output: answer },
+    { Name: "model", Output: response },
     { Name: "~ui", Output: "drawn" },
   ]);
 });
@@ -131,8 +131,8 @@ test.each<[string, () => unknown, string]>([
   ["are async and reject", () => Promise.reject(new Error("late")), "must not be async"],
   ["repeat the result too often", () => ({ summary: copies(5) }), "more than 4 times the size of the result"],
 ])("notes that %s cause a warning, and the step keeps its result", async (_, notes, cause) => {
-  const warnings = await start((p) => p.step("rate", () => answer, { notes: notes as () => StepNotes }));
-  expect(await steps()).toEqual([{ Name: "rate", Output: answer }]);
+  const warnings = await start((p) => p.step("rate", () => response, { notes: notes as () => StepNotes }));
+  expect(await steps()).toEqual([{ Name: "rate", Output: response }]);
   expect(warnings).toEqual([expect.stringContaining("step rate of main: its `notes` are ignored")]);
   expect(warnings[0]).toContain(cause);
 });

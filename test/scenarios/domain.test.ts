@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { keys } from "../../select/keys.js";
 import type { Command } from "../../select/command.js";
-import type { Answer, Effect, HandOut, Outcome } from "../../select/outcome.js";
+import type { EngineResponse, Effect, StateDelivery, Outcome } from "../../select/outcome.js";
 import type { CaseSpec, Result, SelectSpec, State } from "../../select/types.js";
 import { TestEngine, poll, put, recv, ref, send } from "../select/engine-fixture.js";
 
@@ -33,7 +33,7 @@ class Replicas {
     return one;
   }
 
-  answer(command: Command): Answer {
+  answer(command: Command): EngineResponse {
     const { outcome } = this.run(command);
     if (!outcome.ok) throw new Error(`refused: ${outcome.code} ${outcome.message}`);
     return outcome.answer;
@@ -46,9 +46,9 @@ class Replicas {
   }
 
   /** Polls without waiting. */
-  hand(seq = 900): readonly HandOut[] {
-    const answer = this.answer({ ...poll(ref(seq)), park: false });
-    return answer.kind === "handOuts" ? answer.handOuts : [];
+  hand(seq = 900): readonly StateDelivery[] {
+    const response = this.answer({ ...poll(ref(seq)), park: false });
+    return response.kind === "handOuts" ? response.handOuts : [];
   }
 
   /** Proposes all deadlines, also those that are not due, as a leader with a wrong clock might. */
@@ -83,8 +83,8 @@ describe("repetition", () => {
   test("N1 a create with the same request ID three times creates one state and gets the same answer", () => {
     const replicas = new Replicas();
     const create = put("a", [recv("c")], { requestId: "r1" });
-    const answers = [1, 2, 3].map(() => replicas.answer(create));
-    expect(answers).toEqual(Array(3).fill(answers[0]));
+    const responses = [1, 2, 3].map(() => replicas.answer(create));
+    expect(responses).toEqual(Array(3).fill(responses[0]));
     expect(replicas.state("a")).toMatchObject({ version: 1, status: "waiting" });
   });
 

@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { problems } from "../../api/error-table.js";
 import type { Command } from "../../select/command.js";
-import type { Answer } from "../../select/outcome.js";
+import type { EngineResponse } from "../../select/outcome.js";
 import type { SelectSpec } from "../../select/types.js";
 import { now, poll, put, recv, ref } from "../select/engine-fixture.js";
 import { Replicas, type Ask } from "./replicas.js";
@@ -24,7 +24,7 @@ const send = (chan: string, text: string): SelectSpec => ({
   cases: [{ op: "send", chan, data: new TextEncoder().encode(text) }],
 });
 
-function answerTo({ outcome }: Ask): Answer {
+function responseTo({ outcome }: Ask): EngineResponse {
   if (outcome?.ok !== true) throw new Error(`no answer: ${JSON.stringify(outcome)}`);
   return outcome.answer;
 }
@@ -49,7 +49,7 @@ test("N1 a create that is repeated with its Request-Id, also at the next leader,
   cluster.timeline.kill("n1");
   cluster.timeline.run(40);
   asks.push(cluster.ask(create("r")));
-  expect(new Set(asks.map((ask) => JSON.stringify(answerTo(ask)))).size).toBe(1);
+  expect(new Set(asks.map((ask) => JSON.stringify(responseTo(ask)))).size).toBe(1);
   expect(asks.map(isRepeated)).toEqual([false, true, true]);
   const [leader] = cluster.timeline.leaders;
   expect(cluster.state("a", leader)?.version).toBe(1);
@@ -60,7 +60,7 @@ test("N1 a create that is repeated with its Request-Id, also at the next leader,
 test("N2 of two creates of one state in one batch, the first succeeds and the second gets a conflict", () => {
   const [first, second] = [cluster.begin(create("r1")), cluster.begin(create("r2"))];
   cluster.timeline.settle();
-  expect(answerTo(first)).toMatchObject({ kind: "put", created: true });
+  expect(responseTo(first)).toMatchObject({ kind: "put", created: true });
   expect(refusalOf(second)).toEqual([409, "exists"]);
   expect(cluster.state("a")?.version).toBe(1);
 });
@@ -80,7 +80,7 @@ test.each([true, false])(
     cluster.timeline.run(40);
     const again = cluster.ask(create("r"));
     expect(isRepeated(again)).toBe(replicated);
-    expect(answerTo(again)).toMatchObject({ kind: "put", created: true, status: "waiting", version: 1 });
+    expect(responseTo(again)).toMatchObject({ kind: "put", created: true, status: "waiting", version: 1 });
     const [leader] = cluster.timeline.leaders;
     expect(cluster.state("a", leader)?.version).toBe(1);
     expect(cluster.waiting(leader)).toEqual(["a"]);
@@ -95,7 +95,7 @@ test("N4 a repeated callback result changes nothing, and another result with the
   cluster.ask({ ...poll(ref(1)), for: "callback" });
   const lock = cluster.state("a")?.lock?.token ?? "";
   const result = put("a", [recv("c")], { lock });
-  answerTo(cluster.ask(result));
+  responseTo(cluster.ask(result));
   const before = cluster.records();
   expect(isRepeated(cluster.ask(result))).toBe(true);
   expect(refusalOf(cluster.ask(put("a", [recv("d")], { lock })))).toEqual([409, "stale"]);

@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
 import { builtFile } from "../../src/cli/local/project.js";
 import { createClient } from "../../sdk/client.js";
-import { TestCluster, waitFor } from "../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../e2e/harness.js";
 import { order } from "../e2e/sdk/sdk-orders.js";
 
 const program = builtFile("test/e2e/sdk/sdk-worker.js");
@@ -18,7 +18,7 @@ const orders = 20;
 const resultWithinMs = 120_000;
 
 test("every order ends as it should, with workers and the leader killed in the middle", async () => {
-  const cluster = await TestCluster.open(3);
+  const cluster = await ProcessCluster.open(3);
   onTestFinished(() => cluster.close());
   const endpoints = cluster.ids.map((id) => cluster.member(id).api);
   const client = createClient({ endpoints });

@@ -26,13 +26,13 @@ function oldWorker(isLast: (body: string) => boolean = () => false) {
   const client = oldClient(async (url, init) => {
     const signal = AbortSignal.any([life.signal, ...(init.signal ? [init.signal] : [])]);
     if (life.signal.aborted) return never;
-    const answer = cluster.fetch(url, { ...init, signal });
-    await answer.catch(() => undefined);
+    const response = cluster.fetch(url, { ...init, signal });
+    await response.catch(() => undefined);
     if (typeof init.body === "string" && isLast(init.body)) life.abort();
-    return life.signal.aborted ? never : answer;
+    return life.signal.aborted ? never : response;
   });
-  const processes = [jobOf(released), ...released.scheduler.processes];
-  released.worker({ client, clock: cluster.time, processes, warn: () => undefined });
+  const workflows = [jobOf(released), ...released.scheduler.processes];
+  released.worker({ client, clock: cluster.time, processes: workflows, warn: () => undefined });
   return life;
 }
 

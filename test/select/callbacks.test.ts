@@ -28,7 +28,7 @@ function open(version: number, more: object = {}, { retryMs, ...own }: Own = {})
 const stateOf = ({ view }: TestEngine) => view.get(keys.state("a")) as State;
 
 /** Hands out the state to a dispatcher. @returns its lock */
-function handOut(engine: TestEngine): string {
+function deliver(engine: TestEngine): string {
   const byCallback = { kind: "demand", for: "callback", prefix: "", max: 1, leaseMs: 5000, park: false } as const;
   engine.run({ ...byCallback, ref: ref(engine.index) });
   return stateOf(engine).lock?.token ?? "";
@@ -41,7 +41,7 @@ function expire(engine: TestEngine): void {
 
 /** The call fails, and the next one is `delayMs` later. */
 function fail(engine: TestEngine, delayMs = 0, pause = false): string[] {
-  const lock = handOut(engine);
+  const lock = deliver(engine);
   const command: Command = { kind: "callbackFailed", id: "a", lock, error: "answered 500", delayMs, pause };
   const { effects } = engine.run(command);
   engine.nowMs += delayMs;
@@ -86,7 +86,7 @@ describe("a callback that fails is tried", () => {
   test("the time starts again after a put-back and after a resume", () => {
     const engine = open(newestVersion, { callbackRetryMs: dayMs });
     fail(engine, dayMs - 1);
-    engine.run(put("a", [now("2")], { lock: handOut(engine), callback }));
+    engine.run(put("a", [now("2")], { lock: deliver(engine), callback }));
     expect(fail(engine, dayMs)).toEqual(["state.released"]);
     expect(fail(engine)).toEqual(["state.paused"]);
     engine.run({ kind: "resume", id: "a" });
@@ -98,7 +98,7 @@ test("a state that its receiver accepts and does not put back says so, and is ca
   const engine = open(newestVersion, { callbackRetryMs: dayMs });
   const pauses: number[] = [];
   for (let n = 0; n < 3; n++) {
-    handOut(engine);
+    deliver(engine);
     engine.nowMs += 5000;
     expire(engine);
     pauses.push((stateOf(engine).delayed?.untilMs ?? 0) - engine.nowMs);
@@ -150,15 +150,15 @@ describe("the callback of a paused state", () => {
 });
 
 describe("a node that puts back the answer of a callback", () => {
-  const putBack = (lock: string, selects = [now("2")]): Command =>
+  const commit = (lock: string, selects = [now("2")]): Command =>
     put("a", selects, { lock, callback, again: { leaseMs: 5000 } });
 
   test("takes the state again in the same entry, if it is pending", () => {
     const engine = open(newestVersion);
-    const answer = engine.answer(putBack(handOut(engine)));
+    const response = engine.answer(commit(deliver(engine)));
     const { lock } = stateOf(engine);
-    expect(answer).toMatchObject({ kind: "handOuts", handOuts: [{ state: { lock, attempt: 1 } }] });
-    expect(engine.answer(putBack(lock?.token ?? "", [recv("c", "3")]))).toMatchObject({
+    expect(response).toMatchObject({ kind: "handOuts", handOuts: [{ state: { lock, attempt: 1 } }] });
+    expect(engine.answer(commit(lock?.token ?? "", [recv("c", "3")]))).toMatchObject({
       kind: "put",
       status: "waiting",
     });
@@ -167,6 +167,6 @@ describe("a node that puts back the answer of a callback", () => {
 
   test("not in cluster version 1", () => {
     const engine = open(1);
-    expect(engine.answer(putBack(handOut(engine)))).toMatchObject({ kind: "put", status: "pending" });
+    expect(engine.answer(commit(deliver(engine)))).toMatchObject({ kind: "put", status: "pending" });
   });
 });

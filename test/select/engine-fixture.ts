@@ -5,7 +5,7 @@ import { newestVersion } from "../../protocol/frozen/features.js";
 import { compareDue, isDeadlineKey, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, PutCommand } from "../../select/command.js";
-import type { Answer, Effect, Refusal } from "../../select/outcome.js";
+import type { EngineResponse, Effect, Refusal } from "../../select/outcome.js";
 import type { PendingRecord } from "../../select/leases/pending.js";
 import type { Demand, Ref, SelectSpec } from "../../select/types.js";
 import { MapView } from "../../select/view.js";
@@ -51,7 +51,7 @@ export class TestEngine {
     return this.machine.apply({ index: this.index, nowMs: this.nowMs, command });
   }
 
-  answer(command: Command): Answer {
+  answer(command: Command): EngineResponse {
     const { outcome } = this.run(command);
     if (!outcome.ok) throw new Error(`refused: ${outcome.code} ${outcome.message}`);
     return outcome.answer;
@@ -69,8 +69,8 @@ export class TestEngine {
 
   /** Takes one state and gives its token. */
   hand(prefix = ""): string {
-    const answer = this.answer({ ...poll(ref(900 + this.index), prefix), park: false });
-    const token = answer.kind === "handOuts" ? answer.handOuts[0]?.state.lock?.token : undefined;
+    const response = this.answer({ ...poll(ref(900 + this.index), prefix), park: false });
+    const token = response.kind === "handOuts" ? response.handOuts[0]?.state.lock?.token : undefined;
     if (token === undefined) throw new Error("nothing was handed out");
     return token;
   }

@@ -123,9 +123,9 @@ describe("demands", () => {
       engine.restart();
       const taken = (who: "poll" | "callback") => {
         const { outcome, effects } = engine.run({ ...poll(ref(9)), for: who, max: 9, park: false });
-        const answered = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
+        const responded = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
         const granted = effects.flatMap((effect) => (effect.kind === "granted" ? effect.handOuts : []));
-        return [...answered, ...granted].map(({ state }) => state.id);
+        return [...responded, ...granted].map(({ state }) => state.id);
       };
       expect([taken("poll"), taken("callback")]).toEqual([["polled"], ["called"]]);
     },
@@ -151,9 +151,13 @@ describe("demands", () => {
     const engine = new TestEngine();
     engine.run(poll(ref(1)));
     const wait = { ref: ref(2), leaseMs: 1000 };
-    const answer = engine.answer(put("a", [now()], { wait, requestId: "r" }));
-    expect(answer).toMatchObject({ kind: "handOuts", put: { version: 1, status: "running" } });
-    expect(engine.run(put("a", [], { requestId: "r" })).outcome).toEqual({ ok: true, answer, repeated: true });
+    const response = engine.answer(put("a", [now()], { wait, requestId: "r" }));
+    expect(response).toMatchObject({ kind: "handOuts", put: { version: 1, status: "running" } });
+    expect(engine.run(put("a", [], { requestId: "r" })).outcome).toEqual({
+      ok: true,
+      answer: response,
+      repeated: true,
+    });
   });
 
   test("a repeated put-back can wait again", () => {

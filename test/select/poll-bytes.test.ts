@@ -18,8 +18,8 @@ test.each([
   for (let n = 0; n < 10; n++) engine.answer(put(`s${n}`, [now()], { data }));
   const counts: number[] = [];
   for (let n = 1; n <= taken.length; n++) {
-    const answer = engine.answer({ ...poll(ref(n)), max: 100, park: false });
-    counts.push(answer.kind === "handOuts" ? answer.handOuts.length : 0);
+    const response = engine.answer({ ...poll(ref(n)), max: 100, park: false });
+    counts.push(response.kind === "handOuts" ? response.handOuts.length : 0);
   }
   expect(counts).toEqual(taken);
 });

@@ -2,8 +2,8 @@
  * The output side of the transcript language: records, outcomes and effects → lines with stable names.
  */
 import { readRuleId } from "../../protocol/frozen/limits.js";
-import type { Answer, Effect, HandOut, Outcome, Refusal } from "../../select/outcome.js";
-import type { Case, Chan, Need, Owner, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
+import type { EngineResponse, Effect, StateDelivery, Outcome, Refusal } from "../../select/outcome.js";
+import type { Case, Chan, Need, Owner, PutResponse, Raw, Ref, Result, State } from "../../select/types.js";
 
 /** How the transcript calls what has no readable name of its own. */
 export interface Namer {
@@ -113,8 +113,8 @@ export function printChannel(chan: Chan, values: readonly string[], waiters: rea
   return [`${chan.id} buffer ${chan.buffer}${held}${closed}${owners}`, ...waiters].join("\n");
 }
 
-export function printHandOut(handOut: HandOut, namer: Namer): string {
-  const { state } = handOut;
+export function printDelivery(delivery: StateDelivery, namer: Namer): string {
+  const { state } = delivery;
   const until = state.lock ? ` until ${printTime(state.lock.untilMs, namer)}` : " WITHOUT LOCK";
   const lock = state.lock ? namer.lockName(state.lock.token) : "";
   return `${state.id} ${lock}${until} attempt ${state.attempt}`;
@@ -133,7 +133,7 @@ function printDetails(refusal: Refusal, namer: Namer): string {
   return words.map((word) => (word === "" ? "" : ` ${word}`)).join("");
 }
 
-function printPut(put: PutAnswer, now: State | undefined, namer: Namer): readonly string[] {
+function printPut(put: PutResponse, now: State | undefined, namer: Namer): readonly string[] {
   const lines: string[] = [];
   const same = now?.status === put.status && now.version === put.version;
   if (!same) lines.push(`answer ${put.id} ${put.status} version ${put.version}`);
@@ -148,27 +148,31 @@ function printPut(put: PutAnswer, now: State | undefined, namer: Namer): readonl
 }
 
 /** @param look reads a state as it is after the entry */
-function printAnswer(answer: Answer, look: (id: string) => State | undefined, namer: Namer): readonly string[] {
-  switch (answer.kind) {
+function printResponse(
+  response: EngineResponse,
+  look: (id: string) => State | undefined,
+  namer: Namer,
+): readonly string[] {
+  switch (response.kind) {
     case "group":
       throw new Error("transcripts have no groups");
     case "put":
-      return printPut(answer, look(answer.id), namer);
+      return printPut(response, look(response.id), namer);
     case "handOuts": {
-      const put = answer.put ? printPut(answer.put, look(answer.put.id), namer) : [];
-      const handed = answer.handOuts.map((handOut) => `handed ${printHandOut(handOut, namer)}`);
+      const put = response.put ? printPut(response.put, look(response.put.id), namer) : [];
+      const handed = response.handOuts.map((delivery) => `handed ${printDelivery(delivery, namer)}`);
       return [...put, ...(handed.length === 0 ? ["handed nothing"] : handed)];
     }
     case "parked":
-      return [...(answer.put ? printPut(answer.put, look(answer.put.id), namer) : []), "parked"];
+      return [...(response.put ? printPut(response.put, look(response.put.id), namer) : []), "parked"];
     case "result":
-      return [`result ${printPlain(answer.result)}`];
+      return [`result ${printPlain(response.result)}`];
     case "lease":
-      return [`lease ${namer.lockName(answer.token)} until ${printTime(answer.untilMs, namer)}`];
+      return [`lease ${namer.lockName(response.token)} until ${printTime(response.untilMs, namer)}`];
     case "state": {
-      const now = look(answer.id);
-      const same = now?.status === answer.status && now.version === answer.version;
-      return same ? [] : [`answer ${answer.id} ${answer.status} version ${answer.version}`];
+      const now = look(response.id);
+      const same = now?.status === response.status && now.version === response.version;
+      return same ? [] : [`answer ${response.id} ${response.status} version ${response.version}`];
     }
     case "chan":
       return [];
@@ -183,7 +187,7 @@ export function printOutcome(
   namer: Namer,
 ): readonly string[] {
   if (!outcome.ok) return [`refused ${outcome.code}${printDetails(outcome, namer)}`];
-  const lines = printAnswer(outcome.answer, look, namer);
+  const lines = printResponse(outcome.answer, look, namer);
   return outcome.repeated ? ["repeated", ...lines] : lines;
 }
 
@@ -199,7 +203,7 @@ export function printEffects(
     if (effect.kind === "granted") {
       const who = effect.demand.holders.map((ref) => namer.refName(ref)).join(" ");
       if (effect.handOuts.length === 0) lines.push(`granted ${who}  nothing`);
-      for (const handOut of effect.handOuts) lines.push(`granted ${who}  ${printHandOut(handOut, namer)}`);
+      for (const delivery of effect.handOuts) lines.push(`granted ${who}  ${printDelivery(delivery, namer)}`);
     } else if (effect.kind === "answered") {
       const who = effect.holders.map((ref) => namer.refName(ref)).join(" ");
       lines.push(`answered ${who}  ${printPlain(effect.result)}`);

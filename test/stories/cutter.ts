@@ -34,7 +34,7 @@ export class Cutter {
   readonly #api: string;
   readonly #server = createServer((req, res) => void this.#serve(req, res).catch(() => res.destroy()));
   readonly #sessions = new Map<string, Session>();
-  readonly #answered = new Set<string>();
+  readonly #responded = new Set<string>();
 
   constructor(api: string) {
     this.#api = api;
@@ -56,24 +56,24 @@ export class Cutter {
     if (isCut && ++this.cuts % 2 === 0) return (session.cut(), void res.destroy());
     const sent = request(this.#api + req.url, { method: req.method, headers: req.headers });
     res.once("close", () => res.writableFinished || sent.destroy());
-    const [answer] = (await once(sent.end(body), "response")) as [IncomingMessage];
+    const [response] = (await once(sent.end(body), "response")) as [IncomingMessage];
     sent.on("error", () => res.destroy());
-    if (req.url === "/session") this.#follow(answer, req, () => res.destroy());
-    answer.on("error", () => res.destroy()).pipe(res.writeHead(answer.statusCode ?? 500, answer.headers));
+    if (req.url === "/session") this.#follow(response, req, () => res.destroy());
+    response.on("error", () => res.destroy()).pipe(res.writeHead(response.statusCode ?? 500, response.headers));
     if (isCut) session.cut();
   }
 
   #hasNews({ questions }: Session, body: string): boolean {
-    const answers = (JSON.parse(body) as Question[]).filter(({ Is }) => Is === "turns" || Is === "ended");
-    const before = this.#answered.size;
-    for (const { N } of answers) if (questions.has(N)) this.#answered.add(questions.get(N) as string);
-    return this.#answered.size > before;
+    const responses = (JSON.parse(body) as Question[]).filter(({ Is }) => Is === "turns" || Is === "ended");
+    const before = this.#responded.size;
+    for (const { N } of responses) if (questions.has(N)) this.#responded.add(questions.get(N) as string);
+    return this.#responded.size > before;
   }
 
-  #follow(answer: IncomingMessage, { headers }: IncomingMessage, cut: () => void): void {
+  #follow(response: IncomingMessage, { headers }: IncomingMessage, cut: () => void): void {
     const questions = new Map<number, string>();
     const runs = new Map<number, string>();
-    const lines = createInterface({ input: answer }).on("error", () => undefined);
+    const lines = createInterface({ input: response }).on("error", () => undefined);
     lines.on("line", (line) => {
       const { Is, N, Run, Session, Replay, ID, Turns } = JSON.parse(line || "{}") as Question;
       const start = Turns?.[0]?.[0]?.Start;

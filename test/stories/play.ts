@@ -152,9 +152,9 @@ export class Play {
   }
 
   async #change<T>(method: string, path: string, body: object): Promise<T> {
-    const answer = await this.#call<T>(method, path, body);
-    if (!answer.ok) throw new Error(`${method} ${path}: ${JSON.stringify(answer.body)}`);
-    return answer.body;
+    const response = await this.#call<T>(method, path, body);
+    if (!response.ok) throw new Error(`${method} ${path}: ${JSON.stringify(response.body)}`);
+    return response.body;
   }
 
   async #call<T>(method: string, path: string, body?: object): Promise<{ ok: boolean; body: T }> {

@@ -105,7 +105,7 @@ const beating = workflow("beating", v1, (p) => {
 
 const writing = workflow("writing", v1, (p) => {
   const run = async ({ attempt, publish }: StepContext) => {
-    for (const letter of "abc") await publish("text", `${attempt}${letter}`);
+    for (const storedSignal of "abc") await publish("text", `${attempt}${storedSignal}`);
     if (attempt === 1) throw new Error("cut off");
     return "done";
   };

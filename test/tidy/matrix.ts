@@ -152,6 +152,8 @@ export const matrix: readonly Row[] = [
   },
   { from: within("src/testing/server"), may: [within("src", "api"), openSdk, outside] },
   { from: within("src"), may: [within("src", "api", "cluster", "select", "raft"), openSdk, outside] },
+  // They run the tests that a catalogue names.
+  { from: within("tools/proofs"), may: [anything] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/, /^scripts\/flags\.ts$/] },
   { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },

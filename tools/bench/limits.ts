@@ -23,11 +23,11 @@ function meter() {
   const counted: typeof fetch = async (url, init = {}) => {
     if ((init.method ?? "GET") !== "GET") sums.writes += 1;
     if (typeof init.body === "string") sums.sent += Buffer.byteLength(init.body);
-    const answer = await fetch(url, init);
-    if (answer.body === null || answer.headers.get("content-type")?.includes("event-stream")) return answer;
-    const body = await answer.arrayBuffer();
+    const response = await fetch(url, init);
+    if (response.body === null || response.headers.get("content-type")?.includes("event-stream")) return response;
+    const body = await response.arrayBuffer();
     sums.received += body.byteLength;
-    return new Response(body, answer);
+    return new Response(body, response);
   };
   return { sums, counted };
 }

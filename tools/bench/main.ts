@@ -17,7 +17,7 @@ import { full } from "./runs/full.js";
 import { guard } from "./runs/guard.js";
 import { keptRuns } from "./runs/kept-runs.js";
 import { large } from "./runs/large.js";
-import { longProcess } from "./runs/long-process.js";
+import { longRun } from "./runs/long-process.js";
 import { profileText } from "./runs/profile.js";
 import { scale } from "./runs/scale.js";
 import { security } from "./runs/security.js";
@@ -80,7 +80,7 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
     case "soak":
       return onCluster(options, (cluster) => soak(cluster, options.count, connections, found));
     case "process":
-      return onCluster(options, (cluster) => longProcess(cluster, options.count, found));
+      return onCluster(options, (cluster) => longRun(cluster, options.count, found));
     case "deployments":
       return onCluster(options, (cluster) => deployments(cluster, options, found));
     case "budget":

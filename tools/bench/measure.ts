@@ -3,7 +3,7 @@ import type { Values } from "./figures.js";
 import { sum, summarize } from "./load/statistics.js";
 import { closedLoop, machineClock, openLoop, Samples } from "./load/loops.js";
 import { ownCpuSeconds, usageOf } from "./load/usage.js";
-import { WrongAnswer, type Closable, type Subject, type Workload } from "./load/workload.js";
+import { WrongResponse, type Closable, type Subject, type Workload } from "./load/workload.js";
 
 export interface Duration {
   readonly seconds: number;
@@ -44,7 +44,7 @@ async function underLoad<C extends Closable>(
   const work = (rate === undefined ? closedLoop(loop) : openLoop(loop, { perSecond: rate, startMs })).catch(
     (error: unknown) => {
       // Requests that were disconnected at the end are not failures of the subject.
-      if (!isOver || error instanceof WrongAnswer) throw error;
+      if (!isOver || error instanceof WrongResponse) throw error;
     },
   );
   const until = (timeMs: number) => Promise.race([work, machineClock.untilMs(timeMs)]);

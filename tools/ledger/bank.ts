@@ -58,13 +58,13 @@ export class Bank {
   }
 
   /** Without a receipt, it refunds all that the run was given for the charge and that still stands. */
-  #refund({ path, run, undoes }: Order, key: string): void {
+  #refund({ path, run, undoes: compensates }: Order, key: string): void {
     const refunds = this.#history.all("refunded");
     if (refunds.some((refund) => refund.key === key && refund.path === path)) return;
-    const calls = this.#history.all("call").filter((call) => call.path === undoes?.path && call.run === run);
+    const calls = this.#history.all("call").filter((call) => call.path === compensates?.path && call.run === run);
     const given = new Set(calls.flatMap((call) => call.receipt ?? []));
     const standing = [...given].filter((receipt) => !refunds.some((refund) => refund.receipt === receipt));
-    for (const receipt of undoes?.receipt === undefined ? standing : [undoes.receipt])
+    for (const receipt of compensates?.receipt === undefined ? standing : [compensates.receipt])
       this.#history.add({ is: "refunded", path, run, key, receipt });
   }
 }

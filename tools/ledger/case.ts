@@ -63,7 +63,7 @@ export interface Effect {
 }
 
 /** A refund that `p.defer` registers. */
-export interface Undo {
+export interface Compensation {
   /** It is registered before its charge, so it also refunds a charge whose answer was lost. */
   readonly isEarly?: boolean | undefined;
   readonly fails?: Flaw | undefined;
@@ -92,7 +92,11 @@ export type ChildId = "fixed" | "drawn";
 export type Block = readonly Statement[];
 
 export type Statement =
-  | (Effect & { readonly kind: "charge"; readonly once?: boolean | undefined; readonly undo?: Undo | undefined })
+  | (Effect & {
+      readonly kind: "charge";
+      readonly once?: boolean | undefined;
+      readonly undo?: Compensation | undefined;
+    })
   | (Effect & { readonly kind: "activity" })
   /** Each item of a map has its own objects. */
   | (Effect & { readonly kind: "message"; readonly key: string; readonly sleep?: Duration | undefined })

@@ -61,7 +61,8 @@ export async function ask(stage: Stage, number: number | undefined): Promise<voi
   const run = await listener(stage, "request", number);
   if (run === undefined) return;
   const value = `question ${stage.nextNumber()}`;
-  const record = (answer: unknown) => stage.history.add({ is: "asked", run, value, answer: answer as string | Error });
+  const record = (response: unknown) =>
+    stage.history.add({ is: "asked", run, value, answer: response as string | Error });
   stage.history.note(`${run.ID} is asked "${value}"`);
   stage.client.run(run.ID).ask("question", value, { wait: "30s" }).then(record, record);
 }

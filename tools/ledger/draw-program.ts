@@ -8,7 +8,7 @@ import {
   type Effect,
   type Program,
   type Statement,
-  type Undo,
+  type Compensation,
 } from "./case.js";
 import type { Dice } from "./dice.js";
 import type { Theme } from "./themes.js";
@@ -154,12 +154,12 @@ function drawWait({ dice, theme }: Style, kind: "signal" | "request" | "approval
 }
 
 function drawCharge(style: Style): Statement & { readonly kind: "charge" } {
-  const { dice, theme, undoChance } = style;
+  const { dice, theme, undoChance: compensationChance } = style;
   return {
     kind: "charge",
     ...drawEffect(style, theme.failChance ?? 0.3),
     once: dice.flag(0.5),
-    undo: dice.maybe(undoChance, drawUndo(style)),
+    undo: dice.maybe(compensationChance, drawCompensation(style)),
   };
 }
 
@@ -169,7 +169,7 @@ function drawEffect({ dice, slowChance }: Style, failChance: number): Effect {
   return { fails, onlyItem, seconds: dice.maybe(slowChance, dice.pick([5, 20, 45])) };
 }
 
-function drawUndo({ dice, theme }: Style): Undo {
+function drawCompensation({ dice, theme }: Style): Compensation {
   const { fails, sleeps } = theme.refundChances ?? { fails: 0.3, sleeps: 0.4 };
   return {
     isEarly: dice.flag(0.3),

@@ -40,7 +40,11 @@ export async function recover(stage: Stage, run: Run): Promise<void> {
 }
 
 /** @returns whether the verb was accepted */
-async function perform(stage: Stage, command: Command, { insists, losesAnswer }: Manner): Promise<boolean> {
+async function perform(
+  stage: Stage,
+  command: Command,
+  { insists, losesAnswer: losesResponse }: Manner,
+): Promise<boolean> {
   const { verb, run, options = {}, copy } = command;
   const dryRun = command.dryRun && (await stage.outcomeOf(command.dryRun(options)));
   const event = stage.history.add<Omit<EventOf<"verb">, "index" | "atMs">>({
@@ -53,14 +57,14 @@ async function perform(stage: Stage, command: Command, { insists, losesAnswer }:
     refusal: dryRun?.error,
   });
   if (event.refusal === undefined) {
-    stage.losesAnswer = losesAnswer === true;
+    stage.losesAnswer = losesResponse === true;
     event.refusal = (await stage.outcomeOf(command.call(options))).error;
     stage.losesAnswer = false;
     await stage.look();
   }
   if (event.refusal === undefined) return true;
   if (!insists || dryRun === undefined || !/\bforce\b/i.test(event.refusal.message)) return false;
-  return perform(stage, { ...command, options: { ...options, force: true } }, { losesAnswer });
+  return perform(stage, { ...command, options: { ...options, force: true } }, { losesAnswer: losesResponse });
 }
 
 async function commandFor(stage: Stage, action: Repair): Promise<Command | undefined> {
@@ -186,10 +190,10 @@ async function settlementFor(stage: Stage, action: Repair): Promise<Command | un
 }
 
 function unfinishedCalls(history: History): EventOf<"call">[] {
-  const answered = new Set(history.all("answer").map(({ call }) => call));
+  const responded = new Set(history.all("answer").map(({ call }) => call));
   return lastOfEach(history.all("call"), ({ path }) => path)
     .filter((call) => call.kind !== "credit" && call.worker !== undefined)
-    .filter((call) => call.hasFailed || !answered.has(call.index));
+    .filter((call) => call.hasFailed || !responded.has(call.index));
 }
 
 /** The `Op` with which `run` has called the activity at `path`. */

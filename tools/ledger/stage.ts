@@ -10,12 +10,12 @@ import { isWorkflowName, type Case } from "./case.js";
 import { Fleet, type Releases } from "./fleet.js";
 import { History, type Output, type Run } from "./history.js";
 import type { Input, Outside } from "./statements.js";
-import { loseAnswer } from "./worker.js";
+import { loseResponse } from "./worker.js";
 
 export type Outcome<T> =
   { readonly value: T; readonly error?: never } | { readonly value?: never; readonly error: Error };
 
-const answerSecondsMax = 90;
+const responseSecondsMax = 90;
 /** It is shorter than the retention, so each run is seen after its end. */
 const lookEveryHours = 96;
 
@@ -88,9 +88,9 @@ export class Stage {
       },
     );
     await this.cluster.complete(settled, { within: 0 }).catch(() => undefined);
-    for (let seconds = 0; seconds < answerSecondsMax && outcome === undefined; seconds++)
+    for (let seconds = 0; seconds < responseSecondsMax && outcome === undefined; seconds++)
       await this.cluster.advance("1s");
-    return outcome ?? { error: new Error(`the call has got no answer for ${answerSecondsMax} s`) };
+    return outcome ?? { error: new Error(`the call has got no answer for ${responseSecondsMax} s`) };
   }
 
   /** A codec hides the error of a run from the list. */
@@ -115,7 +115,7 @@ export class Stage {
     const isLost = this.losesAnswer && (init.method ?? "GET") !== "GET";
     if (isLost) this.losesAnswer = false;
     const response = await this.cluster.fetch(url, init);
-    return isLost ? loseAnswer(response) : response;
+    return isLost ? loseResponse(response) : response;
   }
 }
 

@@ -7,7 +7,7 @@
 import type { Case as SelectCase, ProcessRef } from "../../sdk/client.js";
 import type { ProcessContext, StepContext, WorkflowContext } from "../../sdk/sdk.js";
 import { limitMs } from "../../sdk/values/duration.js";
-import type { Block, ChildId, Effect, Statement, StatementOf, Undo } from "./case.js";
+import type { Block, ChildId, Effect, Statement, StatementOf, Compensation } from "./case.js";
 import type { Order, Output, Report } from "./history.js";
 
 export interface Input {
@@ -80,7 +80,7 @@ async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
   const { p, code } = frame;
   switch (statement.kind) {
     case "charge":
-      return chargeWithUndo(statement, frame);
+      return chargeWithCompensation(statement, frame);
     case "activity": {
       const order = orderOf("bill", pathOf(statement, frame), statement, frame);
       return p.call(code.bill, order, { labels: { path: order.path } });
@@ -159,23 +159,27 @@ function ignoreExpected(error: unknown): null {
   throw error;
 }
 
-async function chargeWithUndo(statement: StatementOf<"charge">, frame: Frame): Promise<string> {
+async function chargeWithCompensation(statement: StatementOf<"charge">, frame: Frame): Promise<string> {
   const { p, code } = frame;
   const path = pathOf(statement, frame);
   // A loop refuses `p.defer`.
-  const undo = frame.isInLoop ? undefined : statement.undo;
-  const defer = ({ fails, sleep }: Undo, receipt?: string) =>
+  const compensation = frame.isInLoop ? undefined : statement.undo;
+  const defer = ({ fails, sleep }: Compensation, receipt?: string) =>
     p.defer(async () => {
       if (sleep !== undefined) await p.sleep(sleep);
       const refund = orderOf("refund", pathOf(statement, frame, "refund"), { fails }, frame);
       await step({ ...refund, undoes: { path, receipt } }, frame);
     });
 
-  if (undo?.isEarly) defer(undo);
-  const order = { ...orderOf("charge", path, statement, frame), once: statement.once, isDeferred: undo?.isEarly };
+  if (compensation?.isEarly) defer(compensation);
+  const order = {
+    ...orderOf("charge", path, statement, frame),
+    once: statement.once,
+    isDeferred: compensation?.isEarly,
+  };
   const receipt = await step(order, frame);
-  if (undo && !undo.isEarly) defer(undo, receipt);
-  code.report({ is: "result", receipt, isDeferred: undo !== undefined }, p.info.id, path);
+  if (compensation && !compensation.isEarly) defer(compensation, receipt);
+  code.report({ is: "result", receipt, isDeferred: compensation !== undefined }, p.info.id, path);
   return receipt;
 }
 

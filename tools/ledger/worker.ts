@@ -202,11 +202,11 @@ export class LedgerWorker {
     this.#busyTurns = reactionTurns;
     if (fault === "dies after" && !this.isDead) this.#hooks.onCrash();
     if (this.isDead) return never();
-    return fault === "loses the answer to" ? loseAnswer(await sending) : sending;
+    return fault === "loses the answer to" ? loseResponse(await sending) : sending;
   }
 }
 
-export async function loseAnswer(response: Response): Promise<never> {
+export async function loseResponse(response: Response): Promise<never> {
   await response.text();
   throw new TypeError("fetch failed: the answer is lost");
 }

@@ -14,20 +14,20 @@ import { join } from "node:path";
 import { format, resolveConfig } from "prettier";
 import { createGenerator } from "ts-json-schema-generator";
 import type { BodyName } from "../../api/schemas/bodies.js";
-import type { AnswerName } from "../../api/schemas/contract.js";
+import type { ResponseName } from "../../api/schemas/contract.js";
 
 const root = join(import.meta.dirname, "../..");
 export const schemasFile = join(root, "api/openapi/response-schemas.ts");
 
 /** A schema refers to these types by their component, and contains all others. A recursive type must be here. */
-const components: Readonly<Record<string, AnswerName | BodyName>> = {
+const components: Readonly<Record<string, ResponseName | BodyName>> = {
   AlarmOut: "Alarm",
   CallbackBody: "Callback",
   CaseOut: "CaseOut",
   ChannelOut: "Channel",
   ErrorOut: "RunError",
   EventOut: "Event",
-  HandOut: "HandOut",
+  Delivery: "HandOut",
   LeaseOut: "Lease",
   LimitWaitOut: "RunLimit",
   NodeOut: "Node",
@@ -78,11 +78,11 @@ function generate(): Schemas {
     additionalProperties: true,
     extraTags: ["jsonType", "jsonAnyOf", "jsonFirst"],
   });
-  const generated = generator.createSchema("Answers").definitions as Schemas;
+  const generated = generator.createSchema("Responses").definitions as Schemas;
   // `Json` is recursive, and a schema without keywords allows the same values.
   const definitions: Schemas = { ...generated, Json: { description: "Any JSON." } };
-  const answers = definitions["Answers"]?.properties ?? {};
-  return mapValues(answers, (answer) => convert(expand(answer, definitions), definitions));
+  const responses = definitions["Responses"]?.properties ?? {};
+  return mapValues(responses, (response) => convert(expand(response, definitions), definitions));
 }
 
 /** Replaces a reference with the schema that it names. The comment and the tags of the member win. */

@@ -61,7 +61,7 @@ export function routesPage(): string {
 function sectionOf(route: string, doc: RouteDoc): string[] {
   const all = doc.parameters ?? [];
   const body = doc.body === undefined ? {} : (bodySchemas[doc.body] as Schema);
-  const statuses = [...Object.keys(doc.answers), ...(doc.noContent === undefined ? [] : ["204"])];
+  const statuses = [...Object.keys(doc.responses), ...(doc.noContent === undefined ? [] : ["204"])];
   const lists = {
     "Fields of the body": Object.keys(body.properties ?? {}),
     "Common parameters": all.filter((name) => common.includes(name)).map((name) => parameters[name].name),

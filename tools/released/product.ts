@@ -42,7 +42,7 @@ const borrowed: Readonly<Record<string, readonly string[]>> = {
   "testkit/plan.ts": ["chanceOf"],
 };
 
-const answerTo = (path: string) => `await (async () => {
+const responseTo = (path: string) => `await (async () => {
   const cluster = (await import("slct/testing")).createTestCluster();
   const answer = await (await cluster.fetch("http://memory${path}", {})).json();
   await cluster.close();
@@ -50,8 +50,8 @@ const answerTo = (path: string) => `await (async () => {
 })()`;
 
 const asked: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  "api/openapi/document.ts": { openapiDocument: `((document) => () => document)(${answerTo("/openapi.json")})` },
-  "protocol/features.ts": { defaultVersion: `(${answerTo("/cluster")}).ClusterVersion` },
+  "api/openapi/document.ts": { openapiDocument: `((document) => () => document)(${responseTo("/openapi.json")})` },
+  "protocol/features.ts": { defaultVersion: `(${responseTo("/cluster")}).ClusterVersion` },
 };
 
 export function isProduct(path: string): boolean {

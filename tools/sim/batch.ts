@@ -42,9 +42,9 @@ export async function runBatch(options: BatchOptions): Promise<readonly Summary[
         ...(store && { store }),
         endMs,
       },
-      (answer) => {
-        found.push(answer as Summary);
-        onSummary?.(answer as Summary);
+      (response) => {
+        found.push(response as Summary);
+        onSummary?.(response as Summary);
       },
     ),
   );
@@ -58,13 +58,17 @@ export async function shrinkApart(
   worker = ownWorker,
 ): Promise<Case | undefined> {
   let found: Case | undefined;
-  await perform(worker, { kind: "shrink", seed, store }, (answer) => (found = (answer as Case | null) ?? undefined));
+  await perform(
+    worker,
+    { kind: "shrink", seed, store },
+    (response) => (found = (response as Case | null) ?? undefined),
+  );
   return found;
 }
 
-async function perform(worker: string, task: Task, onAnswer: (answer: unknown) => void): Promise<void> {
+async function perform(worker: string, task: Task, onResponse: (response: unknown) => void): Promise<void> {
   const child = fork(worker, [JSON.stringify(task)]);
-  child.on("message", onAnswer);
+  child.on("message", onResponse);
   // The channel closes after the last answer has arrived.
   const [[code]] = (await Promise.all([once(child, "exit"), once(child, "disconnect")])) as [[number | null], []];
   if (code !== 0) throw new Error(`a process of the simulation ended with code ${code}`);

@@ -174,13 +174,15 @@ export class Clients {
     let sent = command;
     const build = (ref: Ref): Waitable => (sent = withRef(command, ref));
     const waits = isWaiting(command);
-    const answer: Promise<Committed> = waits ? member.submitAndWait(build, { waitMs, signal }) : member.submit(command);
+    const response: Promise<Committed> = waits
+      ? member.submitAndWait(build, { waitMs, signal })
+      : member.submit(command);
     const { seq } = proposals;
     const attempt = seq > before ? oracle.begin({ node: node.id, epoch: life, seq }, sent) : undefined;
     const settle = (run: (attempt: Attempt) => void): void => {
       if (attempt !== undefined) verdict.guard(() => run(attempt));
     };
-    answer.then(
+    response.then(
       (given) => {
         const leaseMs = replica.health.clock.nowMs();
         settle((one) => (waits ? oracle.onWaited(one, given, leaseMs) : oracle.onAnswer(one, given)));

@@ -27,12 +27,23 @@ export interface Summary {
 export function summarise(result: Result, cpuSeconds: number): Summary {
   const faults: Record<string, number> = {};
   for (const { kind } of result.faults) faults[kind] = (faults[kind] ?? 0) + 1;
-  const { config, violation, events, simulatedMs, committed, answered, unknown, leaders, installed, changed } = result;
+  const {
+    config,
+    violation,
+    events,
+    simulatedMs,
+    committed,
+    answered: responded,
+    unknown,
+    leaders,
+    installed,
+    changed,
+  } = result;
   const { disks, trace } = result;
   const { seed, store } = config;
   return {
     ...{ seed, store, faults, events, simulatedMs },
-    ...{ committed, answered, unknown, leaders, installed, changed, trace, cpuSeconds },
+    ...{ committed, answered: responded, unknown, leaders, installed, changed, trace, cpuSeconds },
     ...(disks && { disks }),
     ...(violation && { violation }),
   };

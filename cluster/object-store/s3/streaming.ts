@@ -17,17 +17,17 @@ export async function sendStream(
 ): Promise<Incoming> {
   const request = requestOf(outgoing, { "content-length": bytes, expect: "100-continue" }, { signal });
   const responded = responseTo(request);
-  let isAnswered = false;
-  responded.then(() => (isAnswered = true)).catch(() => undefined);
+  let hasResponse = false;
+  responded.then(() => (hasResponse = true)).catch(() => undefined);
   const until = (event: string) => inTime(Promise.race([once(request, event), responded]), limits);
   const unasked = setTimeout(() => request.emit("continue"), continueMsMax);
   try {
     await until("continue");
-    for await (const chunk of isAnswered ? [] : chunks) {
+    for await (const chunk of hasResponse ? [] : chunks) {
       if (!request.write(chunk)) await until("drain");
-      if (isAnswered) break;
+      if (hasResponse) break;
     }
-    if (!isAnswered) request.end();
+    if (!hasResponse) request.end();
     return await inTime(readWhole(await inTime(responded, limits), limits), limits);
   } finally {
     clearTimeout(unasked);

@@ -12,7 +12,7 @@ const hiddenLabels: ReadonlySet<string> = new Set(
 );
 
 /** The result of a model call. Other code may have had a step of that name too, with any result. */
-interface Answer {
+interface EarlierModelAnswer {
   readonly usage?: { readonly inputTokens?: number; readonly outputTokens?: number } | null;
   readonly content?: readonly ({ readonly type?: Json; readonly text?: Json } | null)[];
 }
@@ -30,13 +30,13 @@ export function isHiddenAgentLabel(label: string): boolean {
 /** The notes that such an entry would have today. */
 export function agentNotes(label: string, value: Json): StepNotes {
   if (label !== modelLabel) return { hidden: true };
-  const { usage, content } = (value ?? {}) as Answer;
+  const { usage, content } = (value ?? {}) as EarlierModelAnswer;
   const { inputTokens = NaN, outputTokens = NaN } = usage ?? {};
   if (!Number.isInteger(inputTokens) || !Number.isInteger(outputTokens) || !(content instanceof Array)) return {};
   return { summary: summaryOf(content), counts: { inputTokens, outputTokens } };
 }
 
-function summaryOf(content: NonNullable<Answer["content"]>): StepSummary {
+function summaryOf(content: NonNullable<EarlierModelAnswer["content"]>): StepSummary {
   const textsOf = (type: string): Path[] =>
     content.flatMap((part, at) => (part?.type === type && part.text ? [["content", at, "text"]] : []));
   const callAt = (at: number): StepSummary => ({

@@ -11,10 +11,10 @@ import { channelPath, statePath } from "../../../protocol/paths.js";
 import { terminatingReason } from "../../format/pauses.js";
 import type { CaseBody, CloseItem, PatchBody, SelectBody } from "../../../protocol/requests.js";
 import { caseOps } from "../../format/operation.js";
-import { lettersMax, repairSelect } from "../../format/run.js";
+import { unreadSignalsMax, repairSelect } from "../../format/run.js";
 import { firstState, withMessage } from "../../format/start.js";
-import { isEnd, type Seen } from "../../views/summary.js";
-import type { Service } from "../service.js";
+import { isEnd, type RunView } from "../../views/summary.js";
+import type { StateApi } from "../service.js";
 import { taken } from "../start.js";
 import {
   create,
@@ -28,7 +28,7 @@ import {
   lockState,
   openSelects,
 } from "../states.js";
-import { patchState, resume, seeRun, seeState, stateOf, unless, unlock, withRun } from "../states.js";
+import { patchState, resume, loadRun, seeState, stateOf, ignoring, unlock, withRun } from "../states.js";
 import { inboxBuffer, makeInbox, stamped, type StartAndTell } from "../tell.js";
 import { terminationOf, unlessTooLarge } from "../termination.js";
 
@@ -36,12 +36,12 @@ import { terminationOf, unlessTooLarge } from "../termination.js";
 
 /** If the caller dies on the way, the next cancellation resumes the run. @returns whether it has closed the channel */
 export async function cancelInSteps(
-  service: Service,
-  { state, status }: Seen,
+  service: StateApi,
+  { state, status }: RunView,
   { close, mayResume }: { readonly close: CloseItem | undefined; readonly mayResume: boolean },
 ): Promise<boolean> {
   const send = ({ Chan, Value }: CloseItem) =>
-    service.request({ method: "POST", path: channelPath(Chan, "/close"), body: { Value } }).catch(unless("closed"));
+    service.request({ method: "POST", path: channelPath(Chan, "/close"), body: { Value } }).catch(ignoring("closed"));
   const isNew = close !== undefined && (await send(close)) !== undefined;
   if (mayResume && status === "paused") await resume(service, state.ID);
   return isNew;
@@ -52,49 +52,49 @@ export async function cancelInSteps(
  * stays paused until the request is repeated.
  * @returns false if it was terminated before. @throws `not_found`; `ended` if it has ended in another way
  */
-export function terminateInSteps(service: Service, id: string, reason?: string): Promise<boolean> {
+export function terminateInSteps(service: StateApi, id: string, reason?: string): Promise<boolean> {
   return withRun(service, id, async (first) => {
     const isLeftOver =
       first.state.PausedReason === terminatingReason || (first.done && first.state.Status === "paused");
     if (isEnd(first.status) && !isLeftOver) return refuseEnded(service, first);
     await service.request({ method: "PUT", path: statePath(id, "/pause"), body: { Reason: terminatingReason } });
     const held = await seize(service, first);
-    const seen = (await seeState(service, held)) ?? first;
-    const isOver = seen.done !== undefined || (seen.codec !== undefined && held.Selects.length === 0);
-    await (isOver ? unlock(service, id, held.Lock) : storeEnd(service, seen, held.Lock, reason));
+    const view = (await seeState(service, held)) ?? first;
+    const isOver = view.done !== undefined || (view.codec !== undefined && held.Selects.length === 0);
+    await (isOver ? unlock(service, id, held.Lock) : storeEnd(service, view, held.Lock, reason));
     await resume(service, id);
-    return !isOver || refuseEnded(service, await seeRun(service, id));
+    return !isOver || refuseEnded(service, await loadRun(service, id));
   });
 }
 
-function refuseEnded(service: Service, seen: Seen): false {
-  if (seen.status === "terminated") return false;
-  throw endedError(service, seen);
+function refuseEnded(service: StateApi, view: RunView): false {
+  if (view.status === "terminated") return false;
+  throw endedError(service, view);
 }
 
 /** Entries of a journal that a busy node reads in a millisecond. */
 const entriesPerMs = 10;
 
 /** Takes the lock of a paused run, also from a worker. The lease is long enough to read the journal of a loop. */
-async function seize(service: Service, { state, run }: Seen): Promise<StateOut & { Lock: string }> {
+async function seize(service: StateApi, { state, run }: RunView): Promise<StateOut & { Lock: string }> {
   const holder = await service.holder?.(state.ID);
-  if (holder) await unlock(service, state.ID, holder.lock).catch(unless("lock_error"));
+  if (holder) await unlock(service, state.ID, holder.lock).catch(ignoring("lock_error"));
   const forMs = holdMs + (run?.loops ? Math.floor((state.JournalLength ?? 0) / entriesPerMs) : 0);
-  const held = await lockState(service, state.ID, { Paused: true, forMs }).catch(unless("busy"));
+  const held = await lockState(service, state.ID, { Paused: true, forMs }).catch(ignoring("busy"));
   if (held !== undefined) return held;
   if (state.Status !== "paused") await resume(service, state.ID);
   throw service.error("not_ready", "A run can be terminated when the cluster version is 2 or higher.");
 }
 
-async function storeEnd(service: Service, seen: Seen, Lock: string, reason: string | undefined): Promise<void> {
-  const { ID: id, Selects, Data: ran } = seen.state;
-  const { Close, whole, around, bare } = await terminationOf(service, seen, reason);
+async function storeEnd(service: StateApi, view: RunView, Lock: string, reason: string | undefined): Promise<void> {
+  const { ID: id, Selects, Data: ran } = view.state;
+  const { Close, whole, around, bare } = await terminationOf(service, view, reason);
   const write = (end: PatchBody) => patchState(service, id, { ...end, Lock, Cancel: openSelects(Selects), Close });
   const kept = whole ?? (around && { ...around, Data: { ...(around.Data as object), ran } });
   try {
     if (!kept || !(await write(kept).catch(unlessTooLarge))) await write(bare);
   } catch (error) {
-    unless("already_resolved", "closed")(error);
+    ignoring("already_resolved", "closed")(error);
     await unlock(service, id, Lock);
     throw service.error("version_mismatch", `${id} has changed.`);
   }
@@ -103,7 +103,7 @@ async function storeEnd(service: Service, seen: Seen, Lock: string, reason: stri
 // --------------------------------------------------------------------------------------------------- retry and restart
 
 /** If the caller dies on the way, a timer hands the run to a worker, which closes its result again. */
-export async function retryInSteps(service: Service, state: StateOut, { Reopen, ...body }: PatchBody): Promise<true> {
+export async function retryInSteps(service: StateApi, state: StateOut, { Reopen, ...body }: PatchBody): Promise<true> {
   await patchState(service, state.ID, { ...body, ...(await reopen(service, state, Reopen ?? [])) });
   return true;
 }
@@ -112,18 +112,18 @@ export async function retryInSteps(service: Service, state: StateOut, { Reopen, 
 const deleteMs = 2000;
 
 /** Deletes a run if it has ended. @param isOver a narrower condition. @returns whether its ID is free */
-export async function forgetInSteps(service: Service, id: string, isOver = hasEnded): Promise<boolean> {
-  const remove = async (seen: Seen) => {
-    if (!isOver(seen)) return false;
+export async function forgetInSteps(service: StateApi, id: string, isOver = hasEnded): Promise<boolean> {
+  const remove = async (view: RunView) => {
+    if (!isOver(view)) return false;
     // While its result is closed, it gets no message that would be deleted with it. Channels that it owns go with it.
     const isOwner = (await getChannel(service, resultChannel(id)))?.Owners?.includes(id);
     const { Lock } = await (isOwner
-      ? lockEnded(service, seen.state, deleteMs)
-      : reopen(service, seen.state, ownChannels(id)));
+      ? lockEnded(service, view.state, deleteMs)
+      : reopen(service, view.state, ownChannels(id)));
     await service.request({ method: "DELETE", path: statePath(id), lock: Lock });
     return true;
   };
-  return (await withRun(service, id, remove).catch(unless("not_found"))) ?? true;
+  return (await withRun(service, id, remove).catch(ignoring("not_found"))) ?? true;
 }
 
 /** If the caller dies while it holds an ended run, this timer fires, and a worker closes the result again. */
@@ -132,13 +132,13 @@ function repairTimer(stateVersion: number, afterMs: number): SelectBody & { read
 }
 
 /** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */
-async function reopen(service: Service, state: StateOut, chans: readonly string[]) {
+async function reopen(service: StateApi, state: StateOut, chans: readonly string[]) {
   const { ID, Version } = state;
   const { Lock, Selects } = await lockEnded(service, state);
   const timer = repairTimer(Version, 2 * holdMs);
   await patchState(service, ID, { Lock, Hold: true, Add: [timer], Cancel: openSelects(Selects) });
   for (const chan of chans)
-    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
+    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(ignoring("not_found", "busy"));
   return { Lock, Cancel: [timer.ID] };
 }
 
@@ -156,11 +156,11 @@ const cases = { created: 0, ended: 1, sent: 2, none: 3 } as const;
  * @returns whether this request has created the run
  * @throws `ended`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
-export async function startAndTellInRounds(service: Service, call: StartAndTell): Promise<boolean> {
+export async function startAndTellInRounds(service: StateApi, call: StartAndTell): Promise<boolean> {
   const { id } = call.run;
   const Chan = inboxChannel(id, call.inbox);
-  const letter = stamped(service, call);
-  const Data = await encodeShared(service, letter);
+  const storedSignal = stamped(service, call);
+  const Data = await encodeShared(service, storedSignal);
   const request = call.requestId && longFingerprint(`${Chan}\n${call.requestId}`);
   // The start closes it, so that a try that runs at the same moment does not send the message too.
   const receipt = request && `${id}/~by/${request.slice(0, 24)}`;
@@ -171,7 +171,7 @@ export async function startAndTellInRounds(service: Service, call: StartAndTell)
       body: { Cases, Choice: "order" },
       requestId: request && `${request}.${round}`,
     });
-  const wasOffered = (round: number) => request && select(round, [{ Op: 1, Chan: null }]).catch(unless("not_ready"));
+  const wasOffered = (round: number) => request && select(round, [{ Op: 1, Chan: null }]).catch(ignoring("not_ready"));
 
   for (let round = 0, left = roundsMax; left > 0; round++) {
     // An inbox that belongs to the run goes with it, so no message is stored without a run.
@@ -187,16 +187,16 @@ export async function startAndTellInRounds(service: Service, call: StartAndTell)
     if (Case === cases.sent || Case === cases.created) return Case === cases.created;
     // An earlier try has gone on from here. It may have sent the message to a run that is deleted by now.
     if (await wasOffered(round + 1)) continue;
-    if (await create(service, id, await firstStateOf(service, call, letter, receipt), request)) return true;
-    await makeWay(service, call, isOwned && inbox.Values >= lettersMax);
+    if (await create(service, id, await firstStateOf(service, call, storedSignal, receipt), request)) return true;
+    await makeWay(service, call, isOwned && inbox.Values >= unreadSignalsMax);
     left--;
   }
   throw service.error("busy", `Others keep changing ${id}.`);
 }
 
-async function firstStateOf(service: Service, call: StartAndTell, letter: object, receipt: string | undefined) {
+async function firstStateOf(service: StateApi, call: StartAndTell, storedSignal: object, receipt: string | undefined) {
   const { run, inbox, callback } = call;
-  const data = withMessage(run.data, inboxChannel(splitId(run.id).id, inbox), letter as Json);
+  const data = withMessage(run.data, inboxChannel(splitId(run.id).id, inbox), storedSignal as Json);
   const state = firstState(run, await encodeShared(service, data), callback);
   const Chan = inboxChannel(run.id, inbox);
   return {
@@ -207,16 +207,17 @@ async function firstStateOf(service: Service, call: StartAndTell, letter: object
 }
 
 /** The state exists, and has not taken the message. Prepares the next round: gives the run its inbox, or deletes it. */
-async function makeWay(service: Service, { run: { id }, inbox, ifEnded }: StartAndTell, isFull: boolean) {
+async function makeWay(service: StateApi, { run: { id }, inbox, ifEnded }: StartAndTell, isFull: boolean) {
   // The sender needs no codec for the data of the run.
   const plain = { ...service, codec: undefined };
   const state = await stateOf(plain, id);
   if (state === undefined) return;
-  const seen = await seeState(plain, state);
-  if (seen === undefined) throw taken(service, id, "is not a run");
-  if (hasEnded(seen)) {
+  const view = await seeState(plain, state);
+  if (view === undefined) throw taken(service, id, "is not a run");
+  if (hasEnded(view)) {
     if (ifEnded !== "restart") throw await endedForSender(service, id);
     await forgetInSteps(plain, id);
-  } else if (isFull) throw service.error("too_many", `${inboxChannel(id, inbox)} has ${lettersMax} unread signals.`);
+  } else if (isFull)
+    throw service.error("too_many", `${inboxChannel(id, inbox)} has ${unreadSignalsMax} unread signals.`);
   else await makeInbox(service, id, inbox);
 }

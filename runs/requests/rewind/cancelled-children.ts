@@ -10,7 +10,7 @@ import type { Child } from "../../rules/rewind/children.js";
 import { deletedSignalsRisk } from "../../rules/rewind/risks.js";
 import type { ChildChecks, RunningData } from "../../format/run.js";
 import { inGroups } from "../repair.js";
-import type { Service } from "../service.js";
+import type { StateApi } from "../service.js";
 import { lookAt } from "./children.js";
 import { lookAtDropped } from "./dropped-children.js";
 import { newReport } from "./report.js";
@@ -35,7 +35,7 @@ export type ChildrenOutcome =
 
 /** @throws `bad_request` or `encoded` if a child can neither continue nor start again */
 export async function continueCancelled(
-  service: Service,
+  service: StateApi,
   { state, data: { seed, retried, gaps }, wanted, ending, inTheWay, senders = [], beforeMs, isForced }: Wanted,
 ): Promise<ChildrenOutcome> {
   const space = namespaceOf(state.ID);
@@ -84,7 +84,7 @@ export async function continueCancelled(
 }
 
 /** A child can get signals after the client has looked. @param repeated the senders that send theirs again. @throws `bad_request` */
-async function checkSignals(service: Service, id: string, repeated: ReadonlySet<string | undefined>): Promise<void> {
+async function checkSignals(service: StateApi, id: string, repeated: ReadonlySet<string | undefined>): Promise<void> {
   const { signals = [] } = (await signalsTo(service, id)) ?? {};
   const { length } = signals.filter(({ sender }) => !repeated.has(sender));
   if (length === 0) return;

@@ -9,17 +9,17 @@ import { fateOf, fateOfDeleted, hasTakeIn, isAwaitedIn, isLaterRun, laterRun } f
 import { fateInFork, unfinishedIn, type Child, type Fate } from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../format/run.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { dropOutline, readOutline } from "../outline.js";
 import { inGroups } from "../repair.js";
-import type { Service } from "../service.js";
-import { checkReadable, decode, getChannel, hasEnded, seeRun, unless } from "../states.js";
+import type { StateApi } from "../service.js";
+import { checkReadable, decode, getChannel, hasEnded, loadRun, ignoring } from "../states.js";
 
 /** A child whose start stays in the journal. */
 export interface KeptChild extends Child {
   readonly fate: Fate;
   /** Undefined if it is gone. */
-  readonly status: Seen["status"] | undefined;
+  readonly status: RunView["status"] | undefined;
   /**
    * - `certain`: the journal shows that the code waits for it.
    * - `likely`: the dropped part has cancelled it, or has stopped waiting for it.
@@ -31,25 +31,25 @@ export interface KeptChild extends Child {
 const stays: Fate = { is: "stays" };
 
 /** @param settled a task whose call gets an outcome by hand */
-export async function keptChildren(service: Service, plan: Rewind, settled?: string): Promise<KeptChild[]> {
-  const { seen, data, journal, removed, way } = plan;
-  const undoAt = way === "compensate" ? journal.findIndex(({ op }) => op === marks.undo) : 0;
+export async function keptChildren(service: StateApi, plan: Rewind, settled?: string): Promise<KeptChild[]> {
+  const { seen: view, data, journal, removed, way } = plan;
+  const compensationAt = way === "compensate" ? journal.findIndex(({ op }) => op === marks.undo) : 0;
   const mayLackPlace = hasTakeIn(journal);
   const started = new Map(unfinishedIn(data.seed, journal).map((child) => [child.id, { ...child, mayLackPlace }]));
   const awaited = awaitedBy(plan, started);
-  const unsure = unfinishedIn(data.seed, journal.slice(undoAt)).map(({ id }) => id);
+  const unsure = unfinishedIn(data.seed, journal.slice(compensationAt)).map(({ id }) => id);
   const failures = new Map(removed.map((entry) => [resultOwner(closedChannelOf(entry)), readAs(entry, "wait")]));
   const ids = [...new Set([...awaited, ...unsure])].filter((id) => id !== settled);
   const found = await inGroups(service, ids, async (own, id): Promise<KeptChild | undefined> => {
     const child = started.get(id) ?? { id, op: undefined, isNamed: false, isTask: false };
     const { error, firedAt: beforeMs = childrenBeforeMs(plan) } = failures.get(id) ?? {};
-    const looking = lookAt(own, seen, child, { error, beforeMs });
+    const looking = lookAt(own, view, child, { error, beforeMs });
     if (awaited.has(id)) {
       const { fate, status } = await looking;
       // An open child ends by itself, and its caller gets what comes of that.
       return { ...child, status, fate: fate.is === "ending" ? stays : fate, wanted: "certain" };
     }
-    const look = await looking.catch(unless("forbidden"));
+    const look = await looking.catch(ignoring("forbidden"));
     if (look === undefined) return undefined;
     const wanted = look.fate.is === "stays" ? undefined : await howWanted(own, plan, child, look);
     return { ...child, status: look.status, fate: wanted ? look.fate : stays, wanted: wanted ?? "possible" };
@@ -58,8 +58,11 @@ export async function keptChildren(service: Service, plan: Rewind, settled?: str
 }
 
 /** A new epoch has only the children whose starts it keeps. */
-function awaitedBy({ awaited, calls, open, seen, way }: Rewind, started: ReadonlyMap<string, Child>): Set<string> {
-  const operations = seen.done ? [] : open.flatMap(({ is }) => parseLabel(is) ?? []);
+function awaitedBy(
+  { awaited, calls, open, seen: view, way }: Rewind,
+  started: ReadonlyMap<string, Child>,
+): Set<string> {
+  const operations = view.done ? [] : open.flatMap(({ is }) => parseLabel(is) ?? []);
   const channels = [...awaited, ...operations.map(onlyReceive)];
   const ids = [...channels.flatMap((chan) => resultOwner(chan) ?? []), ...calls];
   return new Set(way === "repeat" ? ids.filter((id) => started.has(id)) : ids);
@@ -67,8 +70,8 @@ function awaitedBy({ awaited, calls, open, seen, way }: Rewind, started: Readonl
 
 /** Undefined if the run has neither cancelled the child nor waited for it, so that its code gets what has become of it. */
 async function howWanted(
-  service: Service,
-  { seen, data, removed }: Rewind,
+  service: StateApi,
+  { seen: view, data, removed }: Rewind,
   { id, isTask }: Child,
   { status, wasCalledOff, endedMs }: Look,
 ): Promise<KeptChild["wanted"] | undefined> {
@@ -78,7 +81,7 @@ async function howWanted(
     (entry) => readAs(entry, "left") && (entry.t ?? 0) + (entry.ms ?? 0) >= sinceMs,
   );
   if (isAwaitedIn(lastWaits ?? [], id)) return "likely";
-  const chan = await getChannel(service, cancelChannel(seen.space + id), { value: true });
+  const chan = await getChannel(service, cancelChannel(view.space + id), { value: true });
   const reason = chan?.Closed ? await decode(service, chan.Value) : undefined;
   const cancellation = labelOf({ kind: "close", chan: cancelChannel(id) });
   const isByCaller = wasCalledOff || reason === callerEndedReason || removed.some(({ is }) => is === cancellation);
@@ -95,24 +98,24 @@ interface Look extends Pick<KeptChild, "fate" | "status"> {
 }
 
 /** A time of the log at which all children of the run existed. */
-export function childrenBeforeMs({ seen, data }: Rewind): number {
-  return data.gaps?.checks?.beforeMs ?? seen.state.UpdatedAt;
+export function childrenBeforeMs({ seen: view, data }: Rewind): number {
+  return data.gaps?.checks?.beforeMs ?? view.state.UpdatedAt;
 }
 
 /** @param known what the caller has got from the child, and a time at which that existed. @throws `encoded` */
 export async function lookAt(
-  service: Service,
-  { space, ownId }: Pick<Seen, "space" | "ownId">,
+  service: StateApi,
+  { space, ownId }: Pick<RunView, "space" | "ownId">,
   child: Child,
   { error, beforeMs }: { readonly error?: WrittenError | undefined; readonly beforeMs: number },
 ): Promise<Look> {
   const isCalledOff = (outcome: unknown) => errorMessageOf({ result: outcome })?.startsWith(callerEndedReason) ?? false;
-  const seen = await seeRun(service, space + child.id).catch(unless("not_found"));
+  const view = await loadRun(service, space + child.id).catch(ignoring("not_found"));
   const isGone = isGoneResult({ error }, child.id);
-  if (seen && child.op !== undefined && (isGone || isLaterRun(seen, ownId, beforeMs)))
+  if (view && child.op !== undefined && (isGone || isLaterRun(view, ownId, beforeMs)))
     return { fate: laterRun, status: undefined, wasCalledOff: true };
   if (isGone) return { fate: fateOfDeleted(child, error), status: undefined };
-  if (seen === undefined) {
+  if (view === undefined) {
     // Its caller may still find its result.
     const result = await getChannel(service, resultChannel(space + child.id), { value: true });
     const outcome = result?.Closed ? await decode(service, result.Value) : undefined;
@@ -120,17 +123,17 @@ export async function lookAt(
     const fate = hasCompleted ? stays : fateOfDeleted(child, error);
     return { fate, status: undefined, wasCalledOff: isCalledOff(outcome), endedMs: result?.ClosedAt };
   }
-  const { state, status, done, run } = seen;
+  const { state, status, done, run } = view;
   if (status === "completed") return { fate: stays, status };
-  if (hasEnded(seen) && !child.isTask) checkReadable(service, seen);
+  if (hasEnded(view) && !child.isTask) checkReadable(service, view);
   // The journal of a failed run does not change its fate.
-  const fate = fateOf(child, seen, done && !done.run ? await journalOf(service, seen) : undefined);
+  const fate = fateOf(child, view, done && !done.run ? await journalOf(service, view) : undefined);
   const wasCalledOff = done ? isCalledOff(done.result) : run?.retried?.isOwed === true;
-  return { fate: fateInFork(child, seen, ownId, fate), status, wasCalledOff, endedMs: done && state.UpdatedAt };
+  return { fate: fateInFork(child, view, ownId, fate), status, wasCalledOff, endedMs: done && state.UpdatedAt };
 }
 
 /** The run with the outline of its journal, if it has kept that. */
-export async function journalOf(service: Service, { state, run }: Seen): Promise<RunningData | undefined> {
+export async function journalOf(service: StateApi, { state, run }: RunView): Promise<RunningData | undefined> {
   if (run === undefined) return undefined;
   const data = await readOutline(service, state, run, {});
   await dropOutline(service, state);

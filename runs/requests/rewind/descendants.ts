@@ -11,9 +11,9 @@ import { childrenIn, isFoundAgain, type Child } from "../../rules/rewind/childre
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { Received } from "../../format/run.js";
-import type { Seen } from "../../views/summary.js";
-import type { Request, Service } from "../service.js";
-import { apart, get, seeState, stateOf, unless } from "../states.js";
+import type { RunView } from "../../views/summary.js";
+import type { Request, StateApi } from "../service.js";
+import { apart, get, seeState, stateOf, ignoring } from "../states.js";
 import { journalOf } from "./children.js";
 
 /** The filters for the states of the runs that are open, or have ended with an error. */
@@ -26,14 +26,14 @@ const unfinished = [
 
 /** The children that these loops of the run have started, and that have not completed. */
 export async function childrenOfLoops(
-  service: Service,
-  parent: Seen,
+  service: StateApi,
+  parent: RunView,
   loops: ReadonlyMap<string, Received>,
 ): Promise<Child[]> {
-  const asChild = (seen: Seen): Child | undefined => {
-    const { inLoop, task } = seen.run ?? {};
-    if (inLoop === undefined || !isChildOf(parent, seen) || !isInside(inLoop.op, loops)) return undefined;
-    return { id: seen.ownId, op: inLoop.op, isNamed: inLoop.isNamed === true, isTask: task === true };
+  const asChild = (view: RunView): Child | undefined => {
+    const { inLoop, task } = view.run ?? {};
+    if (inLoop === undefined || !isChildOf(parent, view) || !isInside(inLoop.op, loops)) return undefined;
+    return { id: view.ownId, op: inLoop.op, isNamed: inLoop.isNamed === true, isTask: task === true };
   };
   const found: Child[][] = [];
   for (const type of new Set([...loops.values()].flatMap(({ childTypes = [] }) => childTypes)))
@@ -43,7 +43,7 @@ export async function childrenOfLoops(
 }
 
 /** The runs that owe a compensation or finish one, and whose work the rewind may repeat. */
-export async function repeatedDebtors(service: Service, plan: Rewind): Promise<string[]> {
+export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<string[]> {
   if (!mayRepeatRuns(plan)) return [];
   const query = { prefix: plan.seen.space, label: [owedLabel] };
   const debtors = await search(service, plan.seen, query, ({ ownId, run }) => run?.parent && ownId);
@@ -54,7 +54,7 @@ export async function repeatedDebtors(service: Service, plan: Rewind): Promise<s
 }
 
 /** The ID of a run at any depth below this one that owes a compensation or finishes one, with its namespace. */
-export async function debtorBelow(service: Service, top: Seen): Promise<string | undefined> {
+export async function debtorBelow(service: StateApi, top: RunView): Promise<string | undefined> {
   const query = { prefix: top.space, label: [owedLabel] };
   const debtors = await search(service, top, query, ({ ownId, run }) => run?.parent && ownId);
   // A run that was seen before does not lead to the top. This also ends a circle of parents.
@@ -62,9 +62,9 @@ export async function debtorBelow(service: Service, top: Seen): Promise<string |
   for (const debtor of debtors) {
     for (let id: string | undefined = debtor; id !== undefined && !visited.has(id);) {
       visited.add(id);
-      const seen = await seeOther(service, top.space + id);
-      if (seen && isChildOf(top, seen)) return top.space + debtor;
-      id = seen?.run?.parent;
+      const view = await seeOther(service, top.space + id);
+      if (view && isChildOf(top, view)) return top.space + debtor;
+      id = view?.run?.parent;
     }
   }
   return undefined;
@@ -75,52 +75,52 @@ export function mayRepeatRuns(plan: Rewind): boolean {
 }
 
 /** `maybe`: a finished iteration has started it, and nothing tells whether that loop begins again. */
-type Answer = "yes" | "no" | "maybe";
+type DescendantsResponse = "yes" | "no" | "maybe";
 
 /** Tells which runs do their work a second time, because the rewind drops their start or that of a run above them. */
 export class Descendants {
-  readonly #service: Service;
+  readonly #service: StateApi;
   readonly #plan: Rewind;
   readonly #dropped: ReadonlyMap<string, Child>;
-  readonly #answers: Map<string, Answer>;
+  readonly #responses: Map<string, DescendantsResponse>;
   /** The children with an ID from the code, by their parents. */
   readonly #named = new Map<string, ReadonlySet<string>>();
 
-  constructor(service: Service, plan: Rewind) {
-    const { seen, data, journal } = plan;
+  constructor(service: StateApi, plan: Rewind) {
+    const { seen: view, data, journal } = plan;
     const dropped = childrenIn(data.seed, droppedStarts(plan));
-    const kept = [seen.ownId, ...childrenIn(data.seed, journal).map(({ id }) => id)];
+    const kept = [view.ownId, ...childrenIn(data.seed, journal).map(({ id }) => id)];
     this.#service = service;
     this.#plan = plan;
     this.#dropped = new Map(dropped.map((child) => [child.id, child]));
-    this.#answers = new Map(kept.map((id) => [id, "no"]));
+    this.#responses = new Map(kept.map((id) => [id, "no"]));
   }
 
   /** @param id without its namespace */
-  async isRepeated(id: string): Promise<Answer> {
+  async isRepeated(id: string): Promise<DescendantsResponse> {
     if (this.#dropped.get(id)?.isNamed === false) return "yes";
-    if (!this.#answers.has(id)) {
+    if (!this.#responses.has(id)) {
       // After restarts, two runs can be the parents of each other. This ends such a circle.
-      this.#answers.set(id, "no");
-      this.#answers.set(id, await this.#findOut(id));
+      this.#responses.set(id, "no");
+      this.#responses.set(id, await this.#findOut(id));
     }
-    return this.#answers.get(id) ?? "no";
+    return this.#responses.get(id) ?? "no";
   }
 
-  async #findOut(id: string): Promise<Answer> {
-    const seen = await this.#see(id);
-    if (seen === undefined) return "no";
-    if (this.#dropped.has(id)) return isFoundAgain(seen) ? "no" : "yes";
-    const { parent, inLoop } = seen.run ?? {};
+  async #findOut(id: string): Promise<DescendantsResponse> {
+    const view = await this.#see(id);
+    if (view === undefined) return "no";
+    if (this.#dropped.has(id)) return isFoundAgain(view) ? "no" : "yes";
+    const { parent, inLoop } = view.run ?? {};
     if (parent === undefined) return "no";
-    const above = isChildOf(this.#plan.seen, seen) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);
-    if (above === "no" || !isFoundAgain(seen)) return above;
+    const above = isChildOf(this.#plan.seen, view) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);
+    if (above === "no" || !isFoundAgain(view)) return above;
     const isNamed = inLoop ? inLoop.isNamed : (await this.#namedBy(parent)).has(id);
     return isNamed ? "no" : above;
   }
 
   /** @param op the start of a child that the journal does not show. Workers up to 0.4 have not noted it */
-  #ofIteration(op: string | undefined): Answer {
+  #ofIteration(op: string | undefined): DescendantsResponse {
     const repeated = repeatedLoops(this.#plan);
     const possible = droppedLoops(this.#plan);
     if (op === undefined) return repeated.size + possible.size > 0 ? "maybe" : "no";
@@ -132,33 +132,33 @@ export class Descendants {
     const known = this.#named.get(parent);
     if (known) return known;
     // The plan has the journal of the run itself, and that does not show this child.
-    const seen = parent === this.#plan.seen.ownId ? undefined : await this.#see(parent);
-    const data = seen && (await apart(this.#service, (own) => journalOf(own, seen)));
+    const view = parent === this.#plan.seen.ownId ? undefined : await this.#see(parent);
+    const data = view && (await apart(this.#service, (own) => journalOf(own, view)));
     const children = data ? childrenIn(data.seed, data.journal) : [];
     const named = new Set(children.flatMap(({ id, isNamed }) => (isNamed ? id : [])));
     this.#named.set(parent, named);
     return named;
   }
 
-  #see(id: string): Promise<Seen | undefined> {
+  #see(id: string): Promise<RunView | undefined> {
     return seeOther(this.#service, this.#plan.seen.space + id);
   }
 }
 
-function seeOther(service: Service, id: string): Promise<Seen | undefined> {
+function seeOther(service: StateApi, id: string): Promise<RunView | undefined> {
   return apart(service, async (own) => {
-    const state = await stateOf(own, id).catch(unless("forbidden", "bad_id"));
+    const state = await stateOf(own, id).catch(ignoring("forbidden", "bad_id"));
     return state && seeIfReadable(own, state);
   });
 }
 
 /** Other programs may have codecs that this client lacks. */
-function seeIfReadable(service: Service, state: StateOut): Promise<Seen | undefined> {
+function seeIfReadable(service: StateApi, state: StateOut): Promise<RunView | undefined> {
   return seeState(service, state).catch(() => undefined);
 }
 
 /** An earlier run with the ID of the parent may have left children. */
-function isChildOf(parent: Seen, { state, run }: Seen): boolean {
+function isChildOf(parent: RunView, { state, run }: RunView): boolean {
   return run?.parent === parent.ownId && state.CreatedAt >= parent.state.CreatedAt;
 }
 
@@ -167,18 +167,18 @@ const searchedMax = 200;
 
 /** What `pick` makes of the runs that pass the filter, and that have changed since the start of `parent`. */
 async function search<T>(
-  service: Service,
-  parent: Seen,
+  service: StateApi,
+  parent: RunView,
   filter: Request["query"],
-  pick: (seen: Seen) => T | undefined,
+  pick: (view: RunView) => T | undefined,
 ): Promise<T[]> {
   const found: T[] = [];
-  const readPage = async (own: Service, cursor: string | undefined) => {
+  const readPage = async (own: StateApi, cursor: string | undefined) => {
     const query = { ...filter, since: parent.state.CreatedAt, limit: searchedMax, cursor };
-    const page = await get<StatesOut>(own, "/state", query).catch(unless("forbidden"));
+    const page = await get<StatesOut>(own, "/state", query).catch(ignoring("forbidden"));
     for (const state of page?.States ?? []) {
-      const seen = await seeIfReadable(own, state);
-      const one = seen?.space === parent.space ? pick(seen) : undefined;
+      const view = await seeIfReadable(own, state);
+      const one = view?.space === parent.space ? pick(view) : undefined;
       if (one !== undefined) found.push(one);
     }
     return page?.Cursor ?? undefined;

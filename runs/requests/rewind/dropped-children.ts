@@ -12,10 +12,10 @@ import type { Rewind } from "../../rules/rewind/rewind.js";
 import { spentChildren, spentChildRisk, type Risk } from "../../rules/rewind/risks.js";
 import { receivedByLoops, withFailedIterations } from "../../rules/rewind/values.js";
 import type { RunningData } from "../../format/run.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
-import type { Service } from "../service.js";
-import { checkReadable, hasEnded, seeRun, stateOf, unless } from "../states.js";
+import type { StateApi } from "../service.js";
+import { checkReadable, hasEnded, loadRun, stateOf, ignoring } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, repeatedDebtors } from "./descendants.js";
 
@@ -36,22 +36,22 @@ export function noChildren(): DroppedChildren {
 }
 
 /** The run that would repeat the work of the children. */
-export interface Repeating extends Pick<Seen, "space" | "state" | "ownId"> {
+export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
   readonly verb: string;
   /** See {@link isLaterRun}. */
   readonly beforeMs: number;
 }
 
 /** @throws `bad_request` if one of them owes a compensation, or if a later run has its ID */
-export async function droppedChildren(service: Service, plan: Rewind): Promise<DroppedChildren> {
-  const { seen, data, removed, undoing, request } = plan;
-  const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...undoing]);
-  const ofLoops = await childrenOfLoops(service, seen, repeatedLoops(plan));
+export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
+  const { seen: view, data, removed, compensating, request } = plan;
+  const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
+  const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // Such a run may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
   const children = new Map([...debtors, ...ofLoops, ...unfinished].map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
-  const parent = { ...seen, verb, beforeMs: childrenBeforeMs(plan) };
+  const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));
   const finished = childrenIn(data.seed, removed).filter(({ id, isNamed }) => isNamed && !children.has(id));
   return joined([{ ...noChildren(), named: finished.map(({ id }) => id) }, ...found]);
@@ -64,35 +64,35 @@ function joined(parts: readonly DroppedChildren[]): DroppedChildren {
 
 /** The lists have the child and the runs below it, the lowest first. @throws as {@link droppedChildren} */
 export async function lookAtDropped(
-  service: Service,
+  service: StateApi,
   parent: Repeating,
   { id, isNamed }: Pick<Child, "id" | "isNamed">,
   known = new Set([parent.ownId]),
 ): Promise<DroppedChildren> {
-  const seen = known.has(id) ? undefined : await seeRun(service, parent.space + id).catch(unless("not_found"));
-  if (seen === undefined) return noChildren();
-  if (isNamed && known.size === 1 && parent.verb !== "fork" && isLaterRun(seen, parent.ownId, parent.beforeMs)) {
-    const why = `A ${parent.verb} of ${parent.state.ID} would start ${seen.state.ID} again, but a later run has that ID.`;
+  const view = known.has(id) ? undefined : await loadRun(service, parent.space + id).catch(ignoring("not_found"));
+  if (view === undefined) return noChildren();
+  if (isNamed && known.size === 1 && parent.verb !== "fork" && isLaterRun(view, parent.ownId, parent.beforeMs)) {
+    const why = `A ${parent.verb} of ${parent.state.ID} would start ${view.state.ID} again, but a later run has that ID.`;
     throw service.error("bad_request", `${why} Delete that run first.`);
   }
   known.add(id);
-  const isOpen = !hasEnded(seen) && !isInterrupted(seen);
+  const isOpen = !hasEnded(view) && !isInterrupted(view);
   const named = { ...noChildren(), named: isNamed ? [id] : [] };
-  if (seen.status === "completed" || (isOpen && isNamed)) return named;
+  if (view.status === "completed" || (isOpen && isNamed)) return named;
   // A task and a message have no children, and compensate nothing.
-  const isWorkflow = !seen.run?.task && !isMessage(id);
-  if (!hasEnded(seen) && !isWorkflow) return { ...named, cancelled: isOpen ? [id] : [] };
-  if (hasEnded(seen)) checkReadable(service, seen);
-  const data = await journalOf(service, seen);
-  if (seen.done && owes(seen.done, data)) throw owing(service, parent, seen);
+  const isWorkflow = !view.run?.task && !isMessage(id);
+  if (!hasEnded(view) && !isWorkflow) return { ...named, cancelled: isOpen ? [id] : [] };
+  if (hasEnded(view)) checkReadable(service, view);
+  const data = await journalOf(service, view);
+  if (view.done && owes(view.done, data)) throw owing(service, parent, view);
   // An object must not handle a message twice.
-  if (isMessage(id) && isWithObject(seen, data)) return named;
+  if (isMessage(id) && isWithObject(view, data)) return named;
   const below: DroppedChildren[] = [];
-  for (const child of data ? await unfinishedOf(service, seen, data) : [])
+  for (const child of data ? await unfinishedOf(service, view, data) : [])
     below.push(await lookAtDropped(service, parent, child, known));
   const own = {
     cancelled: isOpen ? [id] : [],
-    ending: hasEnded(seen) ? [] : [id],
+    ending: hasEnded(view) ? [] : [id],
     inTheWay: isNamed ? [id] : [],
     named: [],
   };
@@ -100,19 +100,19 @@ export async function lookAtDropped(
 }
 
 /** All children of a run that have given it no result. */
-async function unfinishedOf(service: Service, seen: Seen, data: RunningData): Promise<Child[]> {
+async function unfinishedOf(service: StateApi, view: RunView, data: RunningData): Promise<Child[]> {
   const loops = new Map([...Object.entries(data.loops ?? {}), ...receivedByLoops(withFailedIterations(data.journal))]);
-  return [...unfinishedIn(data.seed, data.journal), ...(await childrenOfLoops(service, seen, loops))];
+  return [...unfinishedIn(data.seed, data.journal), ...(await childrenOfLoops(service, view, loops))];
 }
 
-function owing(service: Service, parent: Repeating, { state: { ID }, done }: Seen): Error {
+function owing(service: StateApi, parent: Repeating, { state: { ID }, done }: RunView): Error {
   const advice = done && retriedRun(done) ? `Retry ${ID} first.` : `Undo its work by hand, and delete ${ID}.`;
   const why = `A ${parent.verb} of ${parent.state.ID} would repeat the work of ${ID}, whose compensation has failed.`;
   return service.error("bad_request", `${why} ${advice}`);
 }
 
 /** The risk of each of the {@link spentChildren} that the next start would find. */
-export async function risksOfSpent(service: Service, plan: Rewind): Promise<Risk[]> {
+export async function risksOfSpent(service: StateApi, plan: Rewind): Promise<Risk[]> {
   const ids = spentChildren(plan).map((id) => plan.seen.space + id);
   const states = await inGroups(service, ids, (own, id) => stateOf(own, id));
   return ids.filter((_, at) => states[at]?.Status === "done").map((id) => spentChildRisk(plan, id));

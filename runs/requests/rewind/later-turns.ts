@@ -7,23 +7,23 @@
 import type { StatesOut } from "../../../protocol/responses.js";
 import { isEncodedValue } from "../../../protocol/encoded-values.js";
 import { pageMax } from "../../../protocol/paths.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { cancel } from "../end.js";
-import type { Service } from "../service.js";
-import { get, unless, withInput } from "../states.js";
+import type { StateApi } from "../service.js";
+import { get, ignoring, withInput } from "../states.js";
 
 /** `TYPE/KEY/0001`. The runs of a chat also have the label `turn`. */
 const turnId = /^(.+\/[\w.-]+\/)\d{4}$/;
 
 /** The ID of a later turn of the same chat. Undefined if there is none, or if the run is no turn. */
-export async function laterTurnOf(service: Service, seen: Seen): Promise<string | undefined> {
-  const { ID, Labels } = seen.state;
+export async function laterTurnOf(service: StateApi, view: RunView): Promise<string | undefined> {
+  const { ID, Labels } = view.state;
   const prefix = turnId.exec(ID)?.[1];
   if (prefix === undefined || Labels?.["turn"] === undefined) return undefined;
-  if (!mayBeMessages((await withInput(service, seen)).run?.input)) return undefined;
+  if (!mayBeMessages((await withInput(service, view)).run?.input)) return undefined;
   for (let cursor: string | null | undefined; cursor !== null;) {
     const query = { prefix, limit: pageMax, cursor };
-    const page: StatesOut | undefined = await get<StatesOut>(service, "/state", query).catch(unless("forbidden"));
+    const page: StatesOut | undefined = await get<StatesOut>(service, "/state", query).catch(ignoring("forbidden"));
     const later = page?.States.find(
       (other) => other.ID > ID && turnId.exec(other.ID)?.[1] === prefix && other.Labels?.["turn"] !== undefined,
     );
@@ -40,17 +40,17 @@ function mayBeMessages(input: unknown): boolean {
 }
 
 /** No `force` overrules this. @throws `bad_request` */
-export async function checkLastTurn(service: Service, seen: Seen): Promise<void> {
-  const later = await laterTurnOf(service, seen);
+export async function checkLastTurn(service: StateApi, view: RunView): Promise<void> {
+  const later = await laterTurnOf(service, view);
   if (later === undefined) return;
-  const why = `${seen.state.ID} is a turn of a chat that has continued with ${later}, so no page would show its tool calls.`;
+  const why = `${view.state.ID} is a turn of a chat that has continued with ${later}, so no page would show its tool calls.`;
   throw service.error("bad_request", `${why} Only the last turn of a chat can execute again.`);
 }
 
 /** To be called after the write of a repair. @returns a warning if it has cancelled the run */
-export async function cancelIfOvertaken(service: Service, seen: Seen): Promise<string | undefined> {
-  const later = await laterTurnOf(service, seen);
+export async function cancelIfOvertaken(service: StateApi, view: RunView): Promise<string | undefined> {
+  const later = await laterTurnOf(service, view);
   if (later === undefined) return undefined;
-  await cancel(service, seen.state.ID, { reason: "the chat has a new message" }).catch(unless("ended", "not_found"));
-  return `The chat has continued with ${later} during the repair, so ${seen.state.ID} was cancelled.`;
+  await cancel(service, view.state.ID, { reason: "the chat has a new message" }).catch(ignoring("ended", "not_found"));
+  return `The chat has continued with ${later} during the repair, so ${view.state.ID} was cancelled.`;
 }

@@ -6,47 +6,47 @@ import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { Risk } from "../../rules/rewind/risks.js";
 import { withFailedIterations } from "../../rules/rewind/values.js";
 import type { JournalEntry } from "../../format/run.js";
-import type { Seen } from "../../views/summary.js";
-import type { Service } from "../service.js";
-import { journalPages, seeRun, unless } from "../states.js";
+import type { RunView } from "../../views/summary.js";
+import type { StateApi } from "../service.js";
+import { journalPages, loadRun, ignoring } from "../states.js";
 import { laterTurnOf } from "./later-turns.js";
 
 /** How far the search goes up from a run. */
 const callersMax = 10;
 
 /** Finishing a compensation repeats no work, so it has no such risk. */
-export async function risksOfReplaced(service: Service, { seen, way }: Rewind): Promise<Risk[]> {
+export async function risksOfReplaced(service: StateApi, { seen: view, way }: Rewind): Promise<Risk[]> {
   if (way === "compensate") return [];
-  const original = await originalOf(service, seen);
-  if (original && (await laterTurnOf(service, original))) return [oldTurnRisk(seen, original)];
-  let child = seen;
+  const original = await originalOf(service, view);
+  if (original && (await laterTurnOf(service, original))) return [oldTurnRisk(view, original)];
+  let child = view;
   for (let level = 0; level < callersMax; level++) {
     const parent = await parentOf(service, child);
     if (parent === undefined) break;
-    if (await hasDropped(service, parent, child)) return [replacedRisk(seen, parent)];
+    if (await hasDropped(service, parent, child)) return [replacedRisk(view, parent)];
     // A turn that has completed may have started a workflow that is meant to outlive it.
     const isPartOfParent = child.run?.task === true || parent.status !== "completed";
-    if (isPartOfParent && (await laterTurnOf(service, parent))) return [oldTurnRisk(seen, parent)];
+    if (isPartOfParent && (await laterTurnOf(service, parent))) return [oldTurnRisk(view, parent)];
     child = parent;
   }
   return [];
 }
 
 /** The run of which this one is a fork, if that may be a turn. A fork has the labels of its original. */
-async function originalOf(service: Service, { run, space, state }: Seen): Promise<Seen | undefined> {
+async function originalOf(service: StateApi, { run, space, state }: RunView): Promise<RunView | undefined> {
   const id = run?.retried?.forkOf;
   if (id === undefined || state.Labels?.["turn"] === undefined) return undefined;
-  return seeRun(service, space + id).catch(unless("not_found", "forbidden"));
+  return loadRun(service, space + id).catch(ignoring("not_found", "forbidden"));
 }
 
 /** A run that was created after the child only has the ID of its parent. */
-async function parentOf(service: Service, { run, space, state }: Seen): Promise<Seen | undefined> {
+async function parentOf(service: StateApi, { run, space, state }: RunView): Promise<RunView | undefined> {
   if (run?.parent === undefined) return undefined;
-  const parent = await seeRun(service, space + run.parent).catch(unless("not_found", "forbidden"));
+  const parent = await loadRun(service, space + run.parent).catch(ignoring("not_found", "forbidden"));
   return parent && parent.state.CreatedAt <= state.CreatedAt ? parent : undefined;
 }
 
-async function hasDropped(service: Service, { run, state }: Seen, child: Seen): Promise<boolean> {
+async function hasDropped(service: StateApi, { run, state }: RunView, child: RunView): Promise<boolean> {
   if (run?.retried === undefined || run.keep === "result" || run.retried.at < child.state.CreatedAt) return false;
   const hasStart = (entries: readonly JournalEntry[]) =>
     withFailedIterations(entries).some((entry) => entry.child === child.ownId);
@@ -55,7 +55,7 @@ async function hasDropped(service: Service, { run, state }: Seen, child: Seen): 
   return true;
 }
 
-function oldTurnRisk({ state }: Seen, turn: Seen): Risk {
+function oldTurnRisk({ state }: RunView, turn: RunView): Risk {
   return {
     kind: "replaced",
     why: `${state.ID} does work of ${turn.state.ID}, and that chat has continued, so a later turn may have done the same.`,
@@ -63,7 +63,7 @@ function oldTurnRisk({ state }: Seen, turn: Seen): Risk {
   };
 }
 
-function replacedRisk({ state }: Seen, caller: Seen): Risk {
+function replacedRisk({ state }: RunView, caller: RunView): Risk {
   const { ID } = caller.state;
   return {
     kind: "replaced",

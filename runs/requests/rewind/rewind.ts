@@ -14,13 +14,13 @@ import { risksOf, type Risk } from "../../rules/rewind/risks.js";
 import type { Gaps } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
 import { shortError } from "../../format/shorten.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { isRepeated } from "../change.js";
 import { dropOutline } from "../outline.js";
 import { newRepair, type Effects, type RewindOptions } from "../repair.js";
 import { forget } from "../restart.js";
-import type { Service } from "../service.js";
-import { apart, unless, withRun } from "../states.js";
+import type { StateApi } from "../service.js";
+import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
@@ -44,12 +44,12 @@ export interface Order extends RewindOptions {
 }
 
 export interface Call {
-  readonly caller: Pick<Seen, "state" | "space" | "ownId" | "status"> & { readonly isCompensating: boolean };
+  readonly caller: Pick<RunView, "state" | "space" | "ownId" | "status"> & { readonly isCompensating: boolean };
   readonly child: Pick<KeptChild, "id" | "op" | "wanted" | "status">;
 }
 
 /** @returns undefined for a repeated request. @throws `bad_request`, `too_large`, `busy`, `encoded`, `version_mismatch` */
-export async function carryOut(service: Service, plan: Rewind, order: Order): Promise<Effects | undefined> {
+export async function carryOut(service: StateApi, plan: Rewind, order: Order): Promise<Effects | undefined> {
   const revives = plan.way !== "compensate";
   if (revives) await checkLastTurn(service, plan.seen);
   const report = newReport();
@@ -73,7 +73,7 @@ interface Findings {
   readonly signals: DeletedSignals;
 }
 
-async function findingsOf(service: Service, plan: Rewind, order: Order): Promise<Findings> {
+async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promise<Findings> {
   const values = await valuesOf(service, plan);
   const kept = await keptChildren(service, plan, order.settled?.child);
   const dropped = await droppedChildren(service, plan);
@@ -92,7 +92,7 @@ async function findingsOf(service: Service, plan: Rewind, order: Order): Promise
 // -------------------------------------------------------------------------------------------------------------- checks
 
 /** Adds the run and the children that continue with it to the report. @throws the refusal */
-async function check(service: Service, plan: Rewind, order: Order, report: Report): Promise<Findings> {
+async function check(service: StateApi, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
   const { kept, dropped, values, deleted, signals } = findings;
   const risks = [...risksOf(plan, values.lost), ...(await risksOfSpent(service, plan)), ...signals.risks];
@@ -111,7 +111,7 @@ async function check(service: Service, plan: Rewind, order: Order, report: Repor
 
 /** @param order that for the child. @returns the keys that its work gets. @throws the refusal */
 export async function checkChild(
-  service: Service,
+  service: StateApi,
   order: Order,
   { fate, status, isTask }: Pick<KeptChild, "fate" | "status" | "isTask">,
   report: Report,
@@ -139,7 +139,7 @@ function mayFinishCompensation({ calls }: Pick<Order, "calls">): boolean {
   return child === undefined || (child.wanted === "certain" && child.status === "failed");
 }
 
-function owing(service: Service, order: Order): Error {
+function owing(service: StateApi, order: Order): Error {
   const id = childIdIn(order);
   const why = `A retry of ${order.calls?.[0]?.caller.state.ID} would repeat the work of ${id}, whose compensation has failed.`;
   return service.error("bad_request", `${why} Retry ${id} first.`);
@@ -147,7 +147,7 @@ function owing(service: Service, order: Order): Error {
 
 /** An accepted risk becomes a warning. @throws `bad_request` */
 export function checkRisks(
-  service: Service,
+  service: StateApi,
   risks: readonly Risk[],
   order: Pick<Order, "isForced" | "calls">,
   report: Report,
@@ -174,13 +174,13 @@ function backToCall({ calls = [] }: Pick<Order, "calls">): string {
 
 // ------------------------------------------------------------------------------------------------------------ children
 
-function callerOf({ seen, way }: Rewind): Call["caller"] {
-  return { ...seen, isCompensating: way === "compensate" };
+function callerOf({ seen: view, way }: Rewind): Call["caller"] {
+  return { ...view, isCompensating: way === "compensate" };
 }
 
 /** The order with which a child continues. */
 export function forChild(
-  service: Service,
+  service: StateApi,
   order: Omit<Order, "repair">,
   caller: Call["caller"],
   child: Call["child"],
@@ -195,10 +195,14 @@ function childIdIn({ calls = [] }: Order): string {
 }
 
 /** Calls `act` with the plan for a child, unless that is open again or gone by now. Runs can await each other. */
-async function withChild<T>(service: Service, order: Order, act: (plan: Rewind) => Promise<T>): Promise<T | undefined> {
+async function withChild<T>(
+  service: StateApi,
+  order: Order,
+  act: (plan: Rewind) => Promise<T>,
+): Promise<T | undefined> {
   const id = childIdIn(order);
   if (order.calls?.some(({ caller }) => caller.state.ID === id)) return undefined;
-  const withPlan = async (child: Seen) => {
+  const withPlan = async (child: RunView) => {
     const { run, done, state } = child;
     const isRetried = order.request !== undefined && run?.retried?.request === order.request;
     if (run === undefined || done === undefined || !("error" in done.result) || isRetried) return undefined;
@@ -206,11 +210,11 @@ async function withChild<T>(service: Service, order: Order, act: (plan: Rewind) 
     await dropOutline(service, state);
     return outcome;
   };
-  return withRun(service, id, withPlan).catch(unless("not_found"));
+  return withRun(service, id, withPlan).catch(ignoring("not_found"));
 }
 
 /** To be called after {@link checkChild}. */
-export async function continueChild(service: Service, order: Order): Promise<void> {
+export async function continueChild(service: StateApi, order: Order): Promise<void> {
   await withChild(service, order, async (plan) => apply(service, plan, order, await findingsOf(service, plan, order)));
 }
 
@@ -221,8 +225,8 @@ function namedAgain(kept: readonly KeptChild[]): string[] {
 }
 
 /** Deletes the runs that have ended with an error, and whose IDs new children need. */
-export async function makeWay(service: Service, ids: readonly string[]): Promise<void> {
-  const hasError = ({ done }: Seen) => done !== undefined && "error" in done.result;
+export async function makeWay(service: StateApi, ids: readonly string[]): Promise<void> {
+  const hasError = ({ done }: RunView) => done !== undefined && "error" in done.result;
   for (const id of ids) await apart(service, (own) => forget(own, id, hasError));
 }
 
@@ -258,14 +262,14 @@ function gapsOf(
 }
 
 /** @returns false for a repeated request */
-async function apply(service: Service, plan: Rewind, order: Order, findings: Findings): Promise<boolean> {
-  const { seen } = plan;
+async function apply(service: StateApi, plan: Rewind, order: Order, findings: Findings): Promise<boolean> {
+  const { seen: view } = plan;
   const { kept, dropped, values } = findings;
   const { repair, request, requestId, version, settled } = order;
-  const whole = (ids: readonly string[]) => ids.map((id) => seen.space + id);
+  const whole = (ids: readonly string[]) => ids.map((id) => view.space + id);
   const continued = kept.filter(({ fate, wanted }) => fate.is === "continues" && wanted === "certain");
   const inTheWay = [...namedAgain(kept.filter((child) => !isForWorker(child))), ...dropped.inTheWay];
-  if (continued.length + inTheWay.length > 0 && (await isRepeated(service, seen.state, requestId))) return false;
+  if (continued.length + inTheWay.length > 0 && (await isRepeated(service, view.state, requestId))) return false;
   for (const child of continued) await continueChild(service, forChild(service, order, callerOf(plan), child));
   await makeWay(service, whole(inTheWay));
 
@@ -276,7 +280,7 @@ async function apply(service: Service, plan: Rewind, order: Order, findings: Fin
   const { caller } = order.calls?.at(-1) ?? {};
   // The end of a terminated caller is still closed, and would cancel the task at once.
   const isCalled = data.task && caller?.ownId === data.parent && caller?.status !== "terminated";
-  const error = seen.done && "error" in seen.done.result ? shortError(seen.done.result.error) : undefined;
+  const error = view.done && "error" in view.done.result ? shortError(view.done.result.error) : undefined;
   return writeRewind(service, plan, {
     ...values,
     data,

@@ -7,15 +7,15 @@ import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import { caseOps } from "../../format/operation.js";
 import { channelPath, pageMax } from "../../../protocol/paths.js";
 import { valuesIn, type Values } from "../../rules/rewind/values.js";
-import { letterOf } from "../../format/run.js";
+import { storedSignalOf } from "../../format/run.js";
 import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { originals } from "../outline.js";
-import type { Service } from "../service.js";
-import { get, seeRun, unless } from "../states.js";
+import type { StateApi } from "../service.js";
+import { get, loadRun, ignoring } from "../states.js";
 import { journalOf } from "./children.js";
 
-type Receiver = Pick<Seen, "state" | "space" | "ownId">;
+type Receiver = Pick<RunView, "state" | "space" | "ownId">;
 
 export interface Signal {
   /** The operation that has read it, or {@link unreadOp}. */
@@ -30,7 +30,7 @@ export interface Signal {
 
 /** Only a run has a slash in its name. No codec covers the signals of runs. */
 export function senderOf(value: Json | undefined): string | undefined {
-  const { from } = letterOf(value);
+  const { from } = storedSignalOf(value);
   return typeof from === "string" && from.includes("/") ? from : undefined;
 }
 
@@ -38,12 +38,12 @@ function signalOf(op: string, chan: string, value: Json | undefined): Signal {
   return { op, chan, sender: senderOf(value), length: JSON.stringify(value ?? null).length };
 }
 
-export function droppedSignal({ state, ownId, run }: Seen, { op, chan }: Signal): DroppedOut {
+export function droppedSignal({ state, ownId, run }: RunView, { op, chan }: Signal): DroppedOut {
   return { ID: state.ID, Op: op, Kind: "signal", Name: inboxName(ownId, chan, run?.names) };
 }
 
 /** The signals in the inboxes of a run. Those of one inbox are in their order. */
-export async function unreadSignals(service: Service, { state, space }: Receiver): Promise<Signal[]> {
+export async function unreadSignals(service: StateApi, { state, space }: Receiver): Promise<Signal[]> {
   const signals: Signal[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
     const page: ChannelsOut = await get(service, "/channel", { prefix: inboxPrefix(state.ID), limit: pageMax, cursor });
@@ -55,10 +55,10 @@ export async function unreadSignals(service: Service, { state, space }: Receiver
   return signals;
 }
 
-async function* buffered(service: Service, chan: string, count: number): AsyncGenerator<Json> {
+async function* buffered(service: StateApi, chan: string, count: number): AsyncGenerator<Json> {
   for (let from = 0; from < count;) {
     const reading = get<BufferOut>(service, channelPath(chan, "/buffer"), { from, limit: pageMax });
-    const { Entries = [] } = (await reading.catch(unless("not_found"))) ?? {};
+    const { Entries = [] } = (await reading.catch(ignoring("not_found"))) ?? {};
     if (Entries.length === 0) return;
     yield* Entries;
     from += Entries.length;
@@ -72,7 +72,7 @@ export function upToLastOf(signals: readonly Signal[], senders: ReadonlySet<stri
 }
 
 export interface Inboxes {
-  readonly seen: Seen;
+  readonly seen: RunView;
   /** The read ones, and then the unread ones. */
   readonly signals: readonly Signal[];
   /** The number of further values, which its loops have not kept. */
@@ -80,10 +80,10 @@ export interface Inboxes {
 }
 
 /** All that a run has been told. Undefined if it is gone, or is a task. @param id with its namespace */
-export async function signalsTo(service: Service, id: string): Promise<Inboxes | undefined> {
-  const seen = await seeRun(service, id).catch(unless("not_found"));
-  if (seen === undefined || seen.run?.task) return undefined;
-  const { state, ownId, done } = seen;
+export async function signalsTo(service: StateApi, id: string): Promise<Inboxes | undefined> {
+  const view = await loadRun(service, id).catch(ignoring("not_found"));
+  if (view === undefined || view.run?.task) return undefined;
+  const { state, ownId, done } = view;
   const signals: Signal[] = [];
   let lost = 0;
   const add = ({ Op, Select, Chan, Data }: ResultOut, op = Select) => {
@@ -94,7 +94,7 @@ export async function signalsTo(service: Service, id: string): Promise<Inboxes |
     for (const value of values.returned) add(value);
     lost += values.lost;
   };
-  const data = await journalOf(service, seen);
+  const data = await journalOf(service, view);
   if (data) {
     const run = { id: ownId, seed: data.seed };
     addRead(valuesIn(run, [], Object.values(data.loops ?? {})));
@@ -103,5 +103,5 @@ export async function signalsTo(service: Service, id: string): Promise<Inboxes |
   const recorded = new Set(signals.map(({ op }) => op));
   const unrecorded = (done?.unread ?? []).filter(({ Select }) => !recorded.has(Select));
   for (const value of [...(data?.received ?? []), ...unrecorded]) add(value, unreadOp);
-  return { seen, signals: [...signals, ...(await unreadSignals(service, seen))], lost };
+  return { seen: view, signals: [...signals, ...(await unreadSignals(service, view))], lost };
 }

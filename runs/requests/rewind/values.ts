@@ -4,7 +4,7 @@
 import type { Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
-import { answerChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
+import { replyChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
 import { caseOps, parseLabel } from "../../format/operation.js";
 import { droppedLoops, unnotedSignals } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -22,7 +22,7 @@ import type { JournalEntry, PastEntry } from "../../format/run.js";
 import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
 import { originals } from "../outline.js";
 import { inGroups, listedMax } from "../repair.js";
-import type { Service } from "../service.js";
+import type { StateApi } from "../service.js";
 import { decode, getChannel } from "../states.js";
 import { Descendants, mayRepeatRuns } from "./descendants.js";
 import { droppedSignal, senderOf, signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
@@ -47,10 +47,10 @@ export interface RunValues {
 const returnedLengthMax = 1024 * 1024;
 
 /** @throws `too_large`, `busy` */
-export async function valuesOf(service: Service, plan: Rewind): Promise<RunValues> {
-  const { seen, data, request, loops } = plan;
+export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValues> {
+  const { seen: view, data, request, loops } = plan;
   const entries = await droppedExchanges(service, plan);
-  const run = { id: seen.ownId, seed: data.seed };
+  const run = { id: view.ownId, seed: data.seed };
   const running = droppedLoops(plan);
   const all = valuesIn(run, entries, [...running.values()]);
   // The worker returns the values of the loops that it drops.
@@ -58,7 +58,7 @@ export async function valuesOf(service: Service, plan: Rewind): Promise<RunValue
   const returned = request.dropsSignals ? [] : valuesIn(run, entries, cut).returned;
   const unread = await unreadValues(service, plan);
   const unnoted = unnotedSignals(plan, new Map([...running, ...receivedByLoops(entries)]));
-  const waiting = mayRepeatRuns(plan) ? await unreadSignals(service, seen) : [];
+  const waiting = mayRepeatRuns(plan) ? await unreadSignals(service, view) : [];
   const senders = [...all.returned, ...unread.values].map(({ Data }) => senderOf(Data));
   const repeated = await repeatedAmong(service, plan, [...senders, ...waiting.map(({ sender }) => sender)]);
   const isStale = ({ Data }: ResultOut) => repeated.has(senderOf(Data));
@@ -79,20 +79,20 @@ export async function valuesOf(service: Service, plan: Rewind): Promise<RunValue
     lost: request.dropsSignals ? 0 : all.lost + unnoted + unread.lost,
     dropped: [
       ...discarded.slice(0, listedMax + 1).map((one) => droppedOut(plan, one, data.names)),
-      ...stale.slice(0, listedMax + 1).map((one) => droppedSignal(seen, one)),
+      ...stale.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)),
       ...promises.settled,
     ],
     unanswered: discarded.flatMap(({ Data }) => {
       const key = replyKeyIn(Data);
-      return key === undefined ? [] : answerChannel(seen.state.ID, key);
+      return key === undefined ? [] : replyChannel(view.state.ID, key);
     }),
-    promises: promises.all.map((chan) => seen.space + chan),
+    promises: promises.all.map((chan) => view.space + chan),
   };
 }
 
 /** Those of the senders that the code starts again, so that they send their signals again. */
 async function repeatedAmong(
-  service: Service,
+  service: StateApi,
   plan: Rewind,
   senders: readonly (string | undefined)[],
 ): Promise<ReadonlySet<string | undefined>> {
@@ -106,14 +106,14 @@ async function repeatedAmong(
 
 /** The worker takes these signals from the inboxes, and keeps those of other senders in the data of the run. @throws `too_large` */
 function checkRoom(
-  service: Service,
-  { seen }: Rewind,
+  service: StateApi,
+  { seen: view }: Rewind,
   taken: readonly Signal[],
   repeated: ReadonlySet<string | undefined>,
 ): void {
   const kept = taken.filter(({ sender }) => !repeated.has(sender));
   if (kept.reduce((sum, { length }) => sum + length, 0) <= returnedLengthMax) return;
-  const why = `${seen.state.ID} has unread signals of children that would start again, and the signals before them are too large to move.`;
+  const why = `${view.state.ID} has unread signals of children that would start again, and the signals before them are too large to move.`;
   throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
 }
 
@@ -128,7 +128,7 @@ export interface DeletedSignals {
 
 /** @param deleted the children, without their namespace */
 export async function deletedSignals(
-  service: Service,
+  service: StateApi,
   plan: Rewind,
   deleted: readonly string[],
 ): Promise<DeletedSignals> {
@@ -140,43 +140,47 @@ export async function deletedSignals(
   const kept = new Set(plan.journal.map(({ child }) => child));
   const dropped: DroppedOut[] = [];
   const risks: Risk[] = [];
-  for (const { seen, signals, lost } of children) {
+  for (const { seen: view, signals, lost } of children) {
     // The run sends its own signals again only if it repeats the start of the child.
-    const gone = signals.filter(({ sender }) => (sender === ownId ? kept.has(seen.ownId) : !repeated.has(sender)));
-    dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(seen, one)));
+    const gone = signals.filter(({ sender }) => (sender === ownId ? kept.has(view.ownId) : !repeated.has(sender)));
+    dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)));
     const count = gone.length + lost;
-    if (count > 0 && !plan.request.dropsSignals) risks.push(deletedSignalsRisk(seen.state.ID, count));
+    if (count > 0 && !plan.request.dropsSignals) risks.push(deletedSignalsRisk(view.state.ID, count));
   }
   return { dropped, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
 }
 
-function droppedOut({ seen }: Rewind, { Select: Op, Chan, Data }: ResultOut, names?: readonly string[]): DroppedOut {
-  const { ID } = seen.state;
+function droppedOut(
+  { seen: view }: Rewind,
+  { Select: Op, Chan, Data }: ResultOut,
+  names?: readonly string[],
+): DroppedOut {
+  const { ID } = view.state;
   const chan = String(Chan);
   const request = replyKeyIn(Data) && requestNameIn(chan);
   if (request) return { ID, Op, Kind: "request", Name: request };
-  if (isInboxOf(seen.ownId, chan)) return { ID, Op, Kind: "signal", Name: inboxName(seen.ownId, chan, names) };
-  return { ID, Op, Kind: "value", Name: seen.space + chan };
+  if (isInboxOf(view.ownId, chan)) return { ID, Op, Kind: "signal", Name: inboxName(view.ownId, chan, names) };
+  return { ID, Op, Kind: "value", Name: view.space + chan };
 }
 
 /** The dropped entries that have a value, or that decide about one. A retry that continues drops only failures, unless it drops a signal. */
-async function droppedExchanges(service: Service, plan: Rewind): Promise<JournalEntry[]> {
-  const { seen, request, journal, removed, undoing, way } = plan;
+async function droppedExchanges(service: StateApi, plan: Rewind): Promise<JournalEntry[]> {
+  const { seen: view, request, journal, removed, compensating, way } = plan;
   // An outline has each label at least once, so most long journals need no second read.
-  const mayHaveValues = [...journal, ...removed, ...undoing].some(
+  const mayHaveValues = [...journal, ...removed, ...compensating].some(
     (entry) => isOperation(entry.op) && readAs(entry, "wait", "loop"),
   );
   if (!mayHaveValues || !(way === "repeat" || (way === "continue" && request.dropsSignals))) return [];
   const entries: JournalEntry[] = [];
   let length = 0;
-  for await (const entry of originals(service, seen.state, [...removed, ...undoing])) {
+  for await (const entry of originals(service, view.state, [...removed, ...compensating])) {
     const exchange = exchangeIn(entry);
     const isOfAgent = isQuestion(entry) || hasToolCalls(entry);
     if (exchange === undefined && !isOfAgent && !(entry.answer ?? entry.child ?? readAs(entry, "loop"))) continue;
     const isReturned = exchange?.Op === caseOps.recv && !request.dropsSignals;
     length += isReturned ? JSON.stringify(exchange).length : 0;
     if (length > returnedLengthMax) {
-      const why = `The signals that ${seen.state.ID} has read since then are too large to return.`;
+      const why = `The signals that ${view.state.ID} has read since then are too large to return.`;
       throw service.error("too_large", `${why} Choose a later step, or drop the signals.`);
     }
     entries.push(exchange && !isReturned ? { ...entry, data: { reply: replyKeyIn(exchange.Data) ?? null } } : entry);
@@ -185,7 +189,7 @@ async function droppedExchanges(service: Service, plan: Rewind): Promise<Journal
 }
 
 /** The values that have left their channels for the run, and that its code has not got. */
-async function unreadValues(service: Service, plan: Rewind): Promise<{ values: ResultOut[]; lost: number }> {
+async function unreadValues(service: StateApi, plan: Rewind): Promise<{ values: ResultOut[]; lost: number }> {
   const { state, space, done, ownId } = plan.seen;
   const { received = [], journal, loops = {} } = plan.data;
   // While a worker holds the run, the state still has the results that the code has got.
@@ -216,14 +220,14 @@ async function unreadValues(service: Service, plan: Rewind): Promise<{ values: R
 }
 
 /** A promise opens again if the dropped part has waited for it, even if its value came too late for that wait. */
-async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
-  const { seen, data, journal, removed, open, awaited, way } = plan;
-  const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(seen.ownId, chan);
+async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
+  const { seen: view, data, journal, removed, open, awaited, way } = plan;
+  const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(view.ownId, chan);
   if (way !== "repeat") return { all: awaited.filter(isOwn), settled: [] };
   const sinceMs = removed[0]?.t ?? Infinity;
   const left = (data.past?.entries ?? []).filter((entry) => readAs(entry, "left") && (entry.t ?? 0) >= sinceMs);
   const dropped = withFailedIterations(removed);
-  const waits = new Map(Object.entries(seen.done?.promises ?? {}));
+  const waits = new Map(Object.entries(view.done?.promises ?? {}));
   for (const entry of [...left, ...open, ...dropped])
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
   const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
@@ -233,8 +237,8 @@ async function promisesOf(service: Service, plan: Rewind): Promise<{ all: string
   for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
   const read = new Set([...dropped.map(closedChannelOf), ...readInLoops.map(({ chan }) => chan)]);
   const settled = await inGroups(service, [...waits].slice(0, listedMax + 1), async (own, [chan, Op]) => {
-    const isSettled = read.has(chan) || (await getChannel(own, seen.space + chan))?.Closed;
-    return isSettled ? ({ ID: seen.state.ID, Op, Kind: "promise" } as const) : undefined;
+    const isSettled = read.has(chan) || (await getChannel(own, view.space + chan))?.Closed;
+    return isSettled ? ({ ID: view.state.ID, Op, Kind: "promise" } as const) : undefined;
   });
   return { all: [...waits.keys()], settled: settled.filter((one) => one !== undefined) };
 }

@@ -16,9 +16,9 @@ import { resumingSelects } from "../../format/start.js";
 import { isAfter, isRepeated, writeChange } from "../change.js";
 import { originals, storedLength } from "../outline.js";
 import { recorded } from "../repair.js";
-import type { Service } from "../service.js";
+import type { StateApi } from "../service.js";
 import { retryInSteps } from "../earlier/several-requests.js";
-import { encodeLike, unless } from "../states.js";
+import { encodeLike, ignoring } from "../states.js";
 import type { RunValues } from "./values.js";
 
 export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
@@ -41,7 +41,7 @@ const reopenedMax = 1024;
 const movedLengthMax = 20 * 1024 * 1024;
 
 /** @returns false for a repeated request. @throws `version_mismatch`, `too_large` */
-export async function writeRewind(service: Service, plan: Rewind, change: Change): Promise<boolean> {
+export async function writeRewind(service: StateApi, plan: Rewind, change: Change): Promise<boolean> {
   const { state, space, ownId } = plan.seen;
   const { data, promises, result, caller } = change;
   const isAtomic = await service.has("atomicChanges");
@@ -66,27 +66,27 @@ export async function writeRewind(service: Service, plan: Rewind, change: Change
   try {
     return await (isAtomic ? rewrite(service, state, body, change) : retryInSteps(service, state, body));
   } catch (error) {
-    if (body.Journal?.Add?.length) unless("too_large", "too_many")(error);
+    if (body.Journal?.Add?.length) ignoring("too_large", "too_many")(error);
     throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;
   }
 }
 
 /** The channels that the change closes and owns. Only the last requests can still have a caller, and an answer that was given stays. */
-function closings({ seen, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
+function closings({ seen: view, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
   const deed = request.verb === "reset" ? "reset" : "retried";
   const cancels = cancelled.map((id) => ({ Chan: cancelChannel(id), Value: `its parent was ${deed}`, IfOpen: true }));
   const others = [...cancels, ...(result ? [result] : [])];
-  const own = ownChannels(seen.state.ID);
-  const answers = [...new Set(unanswered)];
+  const own = ownChannels(view.state.ID);
+  const responses = [...new Set(unanswered)];
   // A channel that loses its last owner goes after the retention time.
-  const Disown = answers.slice(Math.max(0, answers.length - closedMax + Math.max(others.length, own.length)));
+  const Disown = responses.slice(Math.max(0, responses.length - closedMax + Math.max(others.length, own.length)));
   const Value = rejection("unanswered", `The run was ${deed} before it answered the request.`);
   const Close = [...others, ...Disown.map((Chan) => ({ Chan, Value, IfOpen: true }))];
   return { Own: [...own, ...Disown], ...(Close.length > 0 && { Close }), ...(Disown.length > 0 && { Disown }) };
 }
 
 async function rewrite(
-  service: Service,
+  service: StateApi,
   state: StateOut,
   patch: PatchBody,
   { repair, requestId }: Change,
@@ -96,13 +96,13 @@ async function rewrite(
   const more = chans.slice(0, -reopenedMax);
   if (more.length > 0 && (await isRepeated(service, state, requestId))) return false;
   for (const chan of more)
-    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
+    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(ignoring("not_found", "busy"));
   const whole = { ...body, Reopen: chans.slice(-reopenedMax), Force: true };
   return isAfter(await writeChange(service, state, whole, { requestId, ifVersion: state.Version }), state);
 }
 
 /** Both have the outline of their journal, and the patch has the stored entries and their positions. */
-async function patchOf(service: Service, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
+async function patchOf(service: StateApi, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
   const change = journalChange(data, old.journal);
   if (change === undefined) return { Data: await encodeLike(service, state, writeRun(data)) };
   const Add: object[] = [];
@@ -120,7 +120,7 @@ async function patchOf(service: Service, state: StateOut, data: RunningData, old
   };
 }
 
-function movesTooMuch(service: Service, { ID }: StateOut): Error {
+function movesTooMuch(service: StateApi, { ID }: StateOut): Error {
   const why = `The results that ${ID} got after its failed step are too large to be kept in one request.`;
   return service.error("too_large", `${why} Retry or fork it from that step: the later steps then run again.`);
 }

@@ -18,7 +18,7 @@ import {
   type StoredData,
 } from "../../format/run.js";
 import type { Received } from "../../format/run.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { exchangeIn, hasOwnId, receivedByLoops, withFailedIterations } from "./values.js";
 
 export interface Child {
@@ -94,17 +94,17 @@ export type Fate =
   | { readonly is: "refused"; readonly why: string };
 
 /** @param data the child with its journal, if it has ended with an error and has kept that */
-export function fateOf(child: Child, seen: Seen, data: RunningData | undefined): Fate {
-  const { done, ownId } = seen;
-  if (done === undefined) return fateOfOpen(seen);
+export function fateOf(child: Child, view: RunView, data: RunningData | undefined): Fate {
+  const { done, ownId } = view;
+  if (done === undefined) return fateOfOpen(view);
   if (!("error" in done.result)) return { is: "stays" };
   // A task that continues begins at once. The code starts a new one only when it has its places again.
-  if (child.mayLackPlace && seen.run?.task && !hasOwnPast(seen.run)) return { is: "again" };
+  if (child.mayLackPlace && view.run?.task && !hasOwnPast(view.run)) return { is: "again" };
   if (done.failed && retriedRun(done)) return { is: "continues" };
   // The run does not decide about another one that it has not started.
   if (child.op === undefined) return { is: "again" };
   if (owes(done, data)) return retriedRun(done) ? { is: "continues" } : refused("its compensation has failed");
-  if (isMessage(ownId)) return { is: isWithObject(seen, data) ? "continues" : "again" };
+  if (isMessage(ownId)) return { is: isWithObject(view, data) ? "continues" : "again" };
   if (child.isTask || data?.task) return { is: data && !done.failed && hasOwnPast(data) ? "continues" : "again" };
   if (data === undefined) return refused("it has kept no journal");
   if (done.failed) return refused("it undoes its work in its own way, as a flow does");
@@ -115,9 +115,9 @@ export function fateOf(child: Child, seen: Seen, data: RunningData | undefined):
  * A task compensates nothing, and may have no worker that ends it. So its caller waits only for one that no new task can replace,
  * and for a step with one attempt, which must not run twice at once.
  */
-function fateOfOpen(seen: Seen): Fate {
-  const { run, status } = seen;
-  if (!isInterrupted(seen)) return { is: "stays" };
+function fateOfOpen(view: RunView): Fate {
+  const { run, status } = view;
+  if (!isInterrupted(view)) return { is: "stays" };
   if (!run?.task) return { is: "ending" };
   const isInOnlyAttempt = status === "running" && taskOf(run)?.retry?.attempts === 1;
   return { is: isInOnlyAttempt || hasOwnPast(run) ? "ending" : "again" };
@@ -139,27 +139,27 @@ function refused(why: string): Fate {
  * Whether the ID of a child has been started again by somebody else.
  * @param beforeMs a time of the log at which the child existed
  */
-export function isLaterRun({ state, run }: Seen, parent: string, beforeMs: number): boolean {
+export function isLaterRun({ state, run }: RunView, parent: string, beforeMs: number): boolean {
   return state.CreatedAt > beforeMs && run?.parent !== parent;
 }
 
 export const laterRun = refused("it is gone, and a later run has its ID. Delete that run first");
 
 /** A fork has the starts of the children of its original, and must not let those continue. */
-export function fateInFork(child: Child, { run }: Seen, parent: string, fate: Fate): Fate {
+export function fateInFork(child: Child, { run }: RunView, parent: string, fate: Fate): Fate {
   const isForeign = child.op !== undefined && !child.isNamed && (run?.parent ?? parent) !== parent;
   return isForeign && fate.is === "continues" ? refused(`it belongs to ${run?.parent}`) : fate;
 }
 
 /** The run is open, but it was cancelled, its time is over, or it only finishes its compensations. */
-export function isInterrupted({ state, run }: Seen): boolean {
+export function isInterrupted({ state, run }: RunView): boolean {
   const listens = state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   return !listens || run?.retried?.isOwed === true;
 }
 
 /** Whether another start with the ID of this run gets its result, so that its work does not happen again. */
-export function isFoundAgain(seen: Seen): boolean {
-  return seen.status === "completed" || (seen.done === undefined && !isInterrupted(seen));
+export function isFoundAgain(view: RunView): boolean {
+  return view.status === "completed" || (view.done === undefined && !isInterrupted(view));
 }
 
 /** A run that a worker up to 0.3 has ended shows that only in its journal. */
@@ -168,7 +168,7 @@ export function owes(done: DoneData, data: RunningData | undefined): boolean {
 }
 
 /** The object has taken the message, which was interrupted before it got the outcome of the handler. */
-export function isWithObject({ done }: Seen, data: RunningData | undefined): boolean {
+export function isWithObject({ done }: RunView, data: RunningData | undefined): boolean {
   const journal = data?.journal ?? [];
   const exchanges = [...journal.flatMap((entry) => exchangeIn(entry) ?? []), ...(done?.unread ?? [])];
   const hasOutcome = journal.some((entry) => errorOf(entry) !== undefined);

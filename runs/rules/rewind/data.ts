@@ -20,7 +20,7 @@ import { withVoids } from "../../format/streams.js";
 import { unfinishedIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
-import { hasFinishedUndoing, isWork, keepsUndoneWork } from "./risks.js";
+import { hasFinishedCompensating, isWork, keepsCompensatedWork } from "./risks.js";
 import { endOp } from "./rollback.js";
 
 /** What the caller has found out, or brings along. */
@@ -83,10 +83,10 @@ function keysOfTasks({ data, journal }: Rewind): Pick<RunningData, "childKeys" |
 const resetError = { message: "the run was reset", code: "reset" };
 
 function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
-  const { seen, data, way, startsOver } = plan;
+  const { seen: view, data, way, startsOver } = plan;
   const { round = 0, keys = 0, forkOf, scheduledAt } = data.retried ?? {};
   const isReset = plan.request.verb === "reset";
-  const failure = seen.done && "error" in seen.done.result ? seen.done.result.error : undefined;
+  const failure = view.done && "error" in view.done.result ? view.done.result.error : undefined;
   return {
     round: round + 1,
     // A run that starts over gets its new keys from a new seed.
@@ -110,7 +110,7 @@ export function stepOf({ data, request: { from }, removed, open }: Rewind): stri
 
 /** A compensation that has executed stays finished. With the work before the point, an earlier decision about that stays too. */
 function defersFromAfter(plan: Rewind, epoch: number): number | undefined {
-  if (keepsUndoneWork(plan) && hasFinishedUndoing(plan)) return epoch;
+  if (keepsCompensatedWork(plan) && hasFinishedCompensating(plan)) return epoch;
   const keepsWork = plan.way !== "repeat" || (!plan.startsOver && plan.journal.some(isWork));
   return keepsWork ? plan.data.defersFrom : undefined;
 }

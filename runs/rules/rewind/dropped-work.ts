@@ -26,10 +26,10 @@ export interface OpenStep {
 }
 
 /** The steps that have no entry, and execute again. A run that continues gets the outcomes that it has kept of them. */
-export function openSteps({ seen, data, open, way }: Rewind): OpenStep[] {
+export function openSteps({ seen: view, data, open, way }: Rewind): OpenStep[] {
   const recorded = new Set(data.journal.map(({ op }) => op));
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
-  const leased = leasedSteps(seen.state, data).filter(({ op }) => !recorded.has(op));
+  const leased = leasedSteps(view.state, data).filter(({ op }) => !recorded.has(op));
   const names = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
   for (const { op, is } of open) if (stepNameIn(is) !== undefined) names.set(op, stepNameIn(is));
   const again = [...names].filter(([op]) => way === "repeat" || !ended.has(op));
@@ -69,8 +69,8 @@ export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
 }
 
 /** The frames of the failed loops that the plan has replaced with their last iterations. */
-function reenteredLoops({ data, journal, removed, undoing }: Rewind): Record<string, LoopFrame> {
-  const whole = new Set(withFailedIterations([...journal, ...removed, ...undoing]).map(({ op }) => op));
+function reenteredLoops({ data, journal, removed, compensating }: Rewind): Record<string, LoopFrame> {
+  const whole = new Set(withFailedIterations([...journal, ...removed, ...compensating]).map(({ op }) => op));
   const frames = withFailedIterations(data.journal).flatMap((entry) => {
     const failed = readAs(entry, "loop")?.failedIteration;
     return failed && !whole.has(entry.op) ? Object.entries({ [entry.op]: failed.frame, ...failed.loops }) : [];
@@ -80,10 +80,10 @@ function reenteredLoops({ data, journal, removed, undoing }: Rewind): Record<str
 
 /** The loops that certainly begin again, both running and ended ones, by their operations. */
 export function repeatedLoops(plan: Rewind): Map<string, Received> {
-  const { removed, undoing, loops, way } = plan;
+  const { removed, compensating, loops, way } = plan;
   const point = removed[0]?.op ?? "";
   const running = [...droppedLoops(plan)].filter(([op]) => !(op in loops) || follows(op, point));
-  const ended = way === "repeat" ? receivedByLoops(withFailedIterations([...removed, ...undoing])) : [];
+  const ended = way === "repeat" ? receivedByLoops(withFailedIterations([...removed, ...compensating])) : [];
   return new Map([...running, ...ended]);
 }
 
@@ -95,7 +95,9 @@ export function isInside(op: string, loops: ReadonlyMap<string, unknown>): boole
 export function droppedStarts(plan: Rewind): JournalEntry[] {
   const loops = repeatedLoops(plan);
   const past = (plan.data.past?.entries ?? []).filter(({ op }) => isInside(op, loops)) as JournalEntry[];
-  return withFailedIterations([...past, ...plan.removed, ...plan.undoing]).filter(({ child }) => child !== undefined);
+  return withFailedIterations([...past, ...plan.removed, ...plan.compensating]).filter(
+    ({ child }) => child !== undefined,
+  );
 }
 
 /** Whether the branch of `point` asks for `op`, or for the operation around it, after `point`. */
@@ -105,11 +107,11 @@ function follows(op: string, point: string): boolean {
 }
 
 /** Workers up to 0.4 have not noted what the finished iterations of a loop have received. The timeline has their last signals. */
-export function unnotedSignals({ seen, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
+export function unnotedSignals({ seen: view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
   const unnoted = new Map([...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined));
   const isSignal = (entry: PastEntry) => {
     const exchange = readAs(entry, "wait") && exchangeIn(entry as JournalEntry);
-    return exchange?.Op === caseOps.recv && isInboxOf(seen.ownId, String(exchange.Chan));
+    return exchange?.Op === caseOps.recv && isInboxOf(view.ownId, String(exchange.Chan));
   };
   return data.past?.entries.filter((entry) => isInside(entry.op, unnoted) && isSignal(entry)).length ?? 0;
 }

@@ -62,14 +62,14 @@ function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): b
 }
 
 function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
-  const { seen, journal } = plan;
-  const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
+  const { seen: view, journal } = plan;
+  const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, view)));
   const starts = new Map(spawns.map((record) => [record.Child, record]));
   // A step that the timeline hides runs again like any other.
-  const records = entries.flatMap((entry) => recordsOf(entry, seen, isInternalStep));
+  const records = entries.flatMap((entry) => recordsOf(entry, view, isInternalStep));
   const started = new Set(records.flatMap(({ Kind, Child }) => (Kind === "spawn" && Child) || []));
   const sends = new Set(
-    withFailedIterations(entries).flatMap((entry) => (sendsOut(seen.ownId, entry) ? entry.op : [])),
+    withFailedIterations(entries).flatMap((entry) => (sendsOut(view.ownId, entry) ? entry.op : [])),
   );
   const isRepeated = ({ Op, Kind, Status, Child = "" }: Draft) => {
     if (Kind === "call") return Status !== "completed" && !started.has(Child);
@@ -79,7 +79,7 @@ function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
   return records.filter(isRepeated).map(({ Kind, Status, Child, ...own }) => {
     // As in the timeline, a call has the operation and the name of its start.
     const { Op, Name } = (Kind === "call" && starts.get(Child)) || own;
-    const names = { ID: seen.state.ID, Op, Kind, ...(Name !== undefined && { Name }) };
+    const names = { ID: view.state.ID, Op, Kind, ...(Name !== undefined && { Name }) };
     return { ...names, Status, ...(Child && { Child }), Keys: earlier.has(Op) ? "new" : keysOf(plan) };
   });
 }
@@ -90,9 +90,9 @@ function sendsOut(id: string, entry: JournalEntry): boolean {
 }
 
 function unrecordedRows(plan: Rewind): AgainOut[] {
-  const { seen, removed, unkept } = plan;
+  const { seen: view, removed, unkept } = plan;
   const row = (Op: string, Status: AgainOut["Status"], what: Pick<AgainOut, "Kind" | "Name">): AgainOut => {
-    return { ID: seen.state.ID, Op, ...what, Status, Keys: keysOf(plan) };
+    return { ID: view.state.ID, Op, ...what, Status, Keys: keysOf(plan) };
   };
   const step = (Name: string | undefined) => ({ Kind: "step", ...(Name !== undefined && { Name }) }) as const;
   const recorded = new Set([...withFailedIterations(removed), ...plan.open].map(({ op }) => op));
@@ -127,7 +127,7 @@ function parallelWarning({ removed: [first, ...later] }: Rewind): string[] {
 }
 
 /** The user may expect that a retry repeats a failure which the code has caught. But it helps only if the code was corrected. */
-function handledWarning({ seen, journal, removed, calls }: Rewind): string[] {
+function handledWarning({ seen: view, journal, removed, calls }: Rewind): string[] {
   const repeatsNothing = calls.length === 0 && removed.every(({ op }) => op === marks.failed);
   const handled = repeatsNothing && journal.findLast(errorOf);
   if (!handled) return [];
@@ -135,7 +135,7 @@ function handledWarning({ seen, journal, removed, calls }: Rewind): string[] {
   const what = name === undefined ? `operation ${handled.op}` : handled.is;
   const example = name === undefined ? "" : `, such as ${JSON.stringify(name)}`;
   return [
-    `The retry of ${seen.state.ID} repeats no step: its code has caught the failure of ${what}, and has thrown another error. ` +
+    `The retry of ${view.state.ID} repeats no step: its code has caught the failure of ${what}, and has thrown another error. ` +
       `Unless you have corrected the code, it fails again. To repeat a step or call, name it in "from"${example}.`,
   ];
 }

@@ -31,9 +31,9 @@ export interface Fork {
 
 /** @returns the data of the new run, or why there can be none */
 export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
-  const { seen, data: old, journal, loops, open } = plan;
+  const { seen: view, data: old, journal, loops, open } = plan;
   const { from } = plan.request;
-  const { state, ownId } = seen;
+  const { state, ownId } = view;
   const { version = old.version, request, nowMs, random } = fork;
   const kept = journal.filter((entry) => !isSpillEntry(entry));
   const obstacle = obstacleIn(kept, [...old.journal, ...open, ...waitsLeftLater(plan)], ownId);
@@ -76,9 +76,9 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
 
 /** @param forkId with its namespace */
 export function forkWarnings(plan: Rewind, forkId: string): string[] {
-  const { seen, hasCompensated } = plan;
-  const isCutShort = hasCompensated && seen.status === "terminated";
-  return [...(isCutShort ? [cutShortText(seen.state.ID)] : []), ...promiseWarnings(plan, forkId)];
+  const { seen: view, hasCompensated } = plan;
+  const isCutShort = hasCompensated && view.status === "terminated";
+  return [...(isCutShort ? [cutShortText(view.state.ID)] : []), ...promiseWarnings(plan, forkId)];
 }
 
 /** Promises that one answer names. */
@@ -89,17 +89,17 @@ const promiseWarningsMax = 10;
  * That is no refusal, because the code can also show the ID in its variables.
  * @param forkId with its namespace
  */
-function promiseWarnings({ seen, journal, removed, open, loops }: Rewind, forkId: string): string[] {
+function promiseWarnings({ seen: view, journal, removed, open, loops }: Rewind, forkId: string): string[] {
   const settled = new Set(journal.map(closedChannelOf));
   const waits = [...withFailedIterations(removed), ...open];
   const awaited = new Set(waits.flatMap(({ is }) => casesIn(is).map(({ Chan }) => String(Chan))));
   const skipped = [...journal.map(({ op }) => op), ...Object.keys(loops)];
   const unknown = [...awaited].filter((chan) => {
-    const made = promiseOpIn(seen.ownId, chan);
+    const made = promiseOpIn(view.ownId, chan);
     return made !== undefined && !settled.has(chan) && skipped.some((op) => comesAfter(op, made));
   });
   return unknown.slice(0, promiseWarningsMax).map((chan) => {
-    const own = forkId.slice(seen.space.length) + chan.slice(seen.ownId.length);
+    const own = forkId.slice(view.space.length) + chan.slice(view.ownId.length);
     return (
       `${forkId} has its own promise ${own}, but skips steps that may have handed out the ID. ` +
       `Resolve or reject this ID yourself, or fork from the step that hands it out.`

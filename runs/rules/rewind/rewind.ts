@@ -18,7 +18,7 @@ import { inboxChannel, isMessage } from "../../../protocol/names.js";
 import { caseOps, labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
 import { isOwedMark, owedBy, planCompensation } from "../../format/owed.js";
 import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type StoredData } from "../../format/run.js";
-import type { Seen } from "../../views/summary.js";
+import type { RunView } from "../../views/summary.js";
 import { casesOf } from "../../views/timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
 import { endOp, rollBack } from "./rollback.js";
@@ -33,7 +33,7 @@ export interface RewindRequest {
 }
 
 export interface Rewind extends Rollback {
-  readonly seen: Seen;
+  readonly seen: RunView;
   /** The run before the rewind, with its journal or the outline of that. */
   readonly data: RunningData;
   readonly request: RewindRequest;
@@ -47,47 +47,47 @@ export interface Rewind extends Rollback {
   readonly startsOver: boolean;
   readonly hasCompensated: boolean;
   /** The entries of its compensations, if it drops them. */
-  readonly undoing: readonly JournalEntry[];
+  readonly compensating: readonly JournalEntry[];
   /** The steps and waits whose outcomes the code has not got, as entries without one. */
   readonly open: readonly JournalEntry[];
 }
 
 /** @param data with its journal, or the outline of that. @returns the plan, or why the run cannot go back */
-export function rewind(seen: Seen, data: RunningData, request: RewindRequest): Rewind | string {
-  const open = openEntriesOf(seen, data);
-  const undoing = behindUndo(data.journal);
+export function rewind(view: RunView, data: RunningData, request: RewindRequest): Rewind | string {
+  const open = openEntriesOf(view, data);
+  const compensating = behindCompensation(data.journal);
   // A run that has ended by itself has no open work. In the others, that may be the first compensation.
-  const isCutShort = seen.done === undefined || seen.status === "terminated";
+  const isCutShort = view.done === undefined || view.status === "terminated";
   const hasCompensated =
-    seen.done?.run?.undone ?? behindUndo([...data.journal, ...(isCutShort ? open : [])]).length > 0;
-  const common = { seen, data, request, open, hasCompensated, startsOver: false, undoing: [] };
-  const owed = seen.done && planCompensation(data, seen.done);
+    view.done?.run?.undone ?? behindCompensation([...data.journal, ...(isCutShort ? open : [])]).length > 0;
+  const common = { seen: view, data, request, open, hasCompensated, startsOver: false, compensating: [] };
+  const owed = view.done && planCompensation(data, view.done);
   const isRetry = request.verb === "retry" || request.verb === "settle";
   if (owed && isRetry) return objectionToCompensating(common, owed) ?? { ...common, ...owed, way: "compensate" };
 
   if (isRetry && request.from === undefined) {
-    if (!hasCompensated) return { ...common, ...toFailure(seen, data, request), way: "continue" };
-    return { ...common, ...toFirstStep(data, request), undoing, way: "repeat", startsOver: true };
+    if (!hasCompensated) return { ...common, ...toFailure(view, data, request), way: "continue" };
+    return { ...common, ...toFirstStep(data, request), compensating, way: "repeat", startsOver: true };
   }
   const rollback = objectionToRepeating(common) ?? toStep(common);
-  return typeof rollback === "string" ? rollback : { ...common, ...rollback, undoing, way: "repeat" };
+  return typeof rollback === "string" ? rollback : { ...common, ...rollback, compensating, way: "repeat" };
 }
 
 type Given = Pick<Rewind, "seen" | "data" | "request" | "open">;
 
 /** The operations behind the mark `undo`. */
-function behindUndo(journal: readonly JournalEntry[]): JournalEntry[] {
+function behindCompensation(journal: readonly JournalEntry[]): JournalEntry[] {
   const at = journal.findIndex(({ op }) => op === marks.undo);
   return at < 0 ? [] : journal.slice(at).filter(({ op }) => isOperation(op));
 }
 
 /** Open steps and waits get entries, so that `from` can name them. */
-function openEntriesOf(seen: Seen, data: RunningData): JournalEntry[] {
+function openEntriesOf(view: RunView, data: RunningData): JournalEntry[] {
   const { journal, begun = [], ended = [], past } = data;
   const recorded = new Set(journal.map(({ op }) => op));
-  const waits = seen.state.Selects.map((select) => ({ op: select.ID, is: labelOfBodies(casesOf(select, seen)) }));
+  const waits = view.state.Selects.map((select) => ({ op: select.ID, is: labelOfBodies(casesOf(select, view)) }));
   const steps = [...begun, ...ended, ...Array.from(unpackRetries(data), ([op, { is }]) => ({ op, is }))];
-  const left = seen.status === "terminated" ? (past?.entries ?? []).filter((entry) => readAs(entry, "left")) : [];
+  const left = view.status === "terminated" ? (past?.entries ?? []).filter((entry) => readAs(entry, "left")) : [];
   const open = [...steps, ...waits, ...left].filter(({ op }) => /^[\d.@]+$/.test(op) && !recorded.has(op));
   return [...new Map(open.map(({ op, is }) => [op, { op, is, did: true as const }])).values()];
 }
@@ -95,7 +95,7 @@ function openEntriesOf(seen: Seen, data: RunningData): JournalEntry[] {
 // -------------------------------------------------------------------------------------------------------------- points
 
 /** A run that was terminated before it failed has no failure to remove. */
-function toFailure({ done, status }: Seen, data: RunningData, { dropsSignals }: RewindRequest): Rollback {
+function toFailure({ done, status }: RunView, data: RunningData, { dropsSignals }: RewindRequest): Rollback {
   const error = done && "error" in done.result ? done.result.error : undefined;
   const hasNoFailure = status === "terminated" && !data.journal.some(({ op }) => op === marks.failed);
   const rollback = rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
@@ -139,8 +139,8 @@ function toStart(data: RunningData): Rollback {
   return { ...last, journal: [], loops: {}, at: 0, removed: [...last.journal, ...last.removed] };
 }
 
-function toStep({ seen, data, request: { verb, from }, open }: Given): Rollback | string {
-  const { ID } = seen.state;
+function toStep({ seen: view, data, request: { verb, from }, open }: Given): Rollback | string {
+  const { ID } = view.state;
   const whole = { ...data, journal: [...withAbortedFirst(data.journal, from), ...open] };
   const named = from === undefined ? undefined : rollBack(whole, undefined, from);
   const point = named ?? (from === undefined || from === startSelect ? toStart(whole) : undefined);
@@ -188,28 +188,31 @@ export function pointFor(
 // ---------------------------------------------------------------------------------------------------------- objections
 
 /** The step of a compensation is no point to go back to, but a user may well name it. */
-function objectionToCompensating({ seen, data, request: { from } }: Given, { removed }: Rollback): string | undefined {
+function objectionToCompensating(
+  { seen: view, data, request: { from } }: Given,
+  { removed }: Rollback,
+): string | undefined {
   if (from === undefined || removed.some((entry) => isNamed(entry, from, data))) return undefined;
-  const why = `A compensation of ${seen.state.ID} has failed, so its work is not undone.`;
+  const why = `A compensation of ${view.state.ID} has failed, so its work is not undone.`;
   return `${why} Retry it without "from" first: that only finishes the compensation.`;
 }
 
-function objectionToRepeating({ seen, data, request: { verb }, open }: Given): string | undefined {
+function objectionToRepeating({ seen: view, data, request: { verb }, open }: Given): string | undefined {
   if (verb !== "reset" && verb !== "fork") return undefined;
-  const { state, ownId } = seen;
+  const { state, ownId } = view;
   const cannot = `${state.ID} cannot be ${verb === "fork" ? "forked" : "reset"}`;
   if (data.task && verb === "reset")
     return `${cannot}: it is a task of an activity. Retry or settle it, or reset its caller.`;
   if (isMessage(ownId) || [...data.journal, ...open].some((entry) => names(entry, inboxChannel(ownId))))
     return `${cannot}: it is part of an object.`;
-  if (canFinishCompensation(seen, data))
+  if (canFinishCompensation(view, data))
     return `${cannot}: one of its compensations has failed, so its work is not undone. Retry or settle that first.`;
   // Only the code knows which of the entries behind the gaps stay.
-  const isUnclear = data.gaps !== undefined && data.gaps.at < (seen.run?.journal?.length ?? state.JournalLength ?? 0);
+  const isUnclear = data.gaps !== undefined && data.gaps.at < (view.run?.journal?.length ?? state.JournalLength ?? 0);
   return isUnclear && verb === "reset" ? `${cannot}: no worker has continued it since its last retry.` : undefined;
 }
 
-function canFinishCompensation({ done }: Seen, data: RunningData): boolean {
+function canFinishCompensation({ done }: RunView, data: RunningData): boolean {
   if (done === undefined) return data.retried?.isOwed ?? data.journal.some(isOwedMark);
   const owed = owedBy(done);
   return owed ? !owed.isFinal : planCompensation(data, done) !== undefined;

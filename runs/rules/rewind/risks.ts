@@ -21,17 +21,25 @@ export interface Risk {
 
 /** @param lostValues how many of the values that the run has received cannot return */
 export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
-  const checks = [secondRetry, finalDebt, undoneWork, unfinishedUndoing, cleanup, abortedOnce, largeIteration];
+  const checks = [
+    secondRetry,
+    finalDebt,
+    compensatedWork,
+    unfinishedCompensating,
+    cleanup,
+    abortedOnce,
+    largeIteration,
+  ];
   const found = checks.map((one) => one(plan));
   return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
 }
 
 /** The same command must not refund the first time, and charge the second time. */
-function secondRetry({ seen, data, startsOver }: Rewind): Risk | undefined {
+function secondRetry({ seen: view, data, startsOver }: Rewind): Risk | undefined {
   if (!startsOver || !data.retried?.isOwed) return undefined;
   return {
     kind: "secondRetry",
-    why: `The last retry of ${seen.state.ID} has only finished its compensation. Another one would do all its work again.`,
+    why: `The last retry of ${view.state.ID} has only finished its compensation. Another one would do all its work again.`,
     advice: 'If you want that, give "from", such as "start".',
   };
 }
@@ -43,18 +51,18 @@ function finalDebt({ seen: { state, done }, way }: Rewind): Risk | undefined {
 }
 
 /** The journal does not say which results a compensation has undone, so each one counts. */
-export function keepsUndoneWork({ journal, way, hasCompensated, startsOver }: Rewind): boolean {
+export function keepsCompensatedWork({ journal, way, hasCompensated, startsOver }: Rewind): boolean {
   return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
 }
 
-export function hasFinishedUndoing({ seen: { done, status } }: Rewind): boolean {
+export function hasFinishedCompensating({ seen: { done, status } }: Rewind): boolean {
   return done !== undefined && status !== "terminated";
 }
 
-function undoneWork(plan: Rewind): Risk | undefined {
-  if (!keepsUndoneWork(plan)) return undefined;
+function compensatedWork(plan: Rewind): Risk | undefined {
+  if (!keepsCompensatedWork(plan)) return undefined;
   const { ID } = plan.seen.state;
-  const twice = hasFinishedUndoing(plan)
+  const twice = hasFinishedCompensating(plan)
     ? " A compensation that it has registered before the point does not execute again."
     : " It has not finished that, so a later failure calls all its compensations again.";
   return {
@@ -65,13 +73,13 @@ function undoneWork(plan: Rewind): Risk | undefined {
 }
 
 /** A fork leaves its original as it is, so it only warns of this. */
-function unfinishedUndoing(plan: Rewind): Risk | undefined {
-  const { seen, request, way, hasCompensated } = plan;
-  if (way !== "repeat" || request.verb === "fork" || !hasCompensated || hasFinishedUndoing(plan)) return undefined;
-  if (seen.done) return { kind: "debt", why: cutShortText(seen.state.ID), advice: "Undo its work by hand first." };
+function unfinishedCompensating(plan: Rewind): Risk | undefined {
+  const { seen: view, request, way, hasCompensated } = plan;
+  if (way !== "repeat" || request.verb === "fork" || !hasCompensated || hasFinishedCompensating(plan)) return undefined;
+  if (view.done) return { kind: "debt", why: cutShortText(view.state.ID), advice: "Undo its work by hand first." };
   return {
     kind: "debt",
-    why: `${seen.state.ID} has not finished its compensations. They would be abandoned, and its work would happen again.`,
+    why: `${view.state.ID} has not finished its compensations. They would be abandoned, and its work would happen again.`,
     advice:
       'Wait for its end. A retry with "now" tries a compensation in backoff at once, or you can settle that step.',
   };
@@ -85,19 +93,19 @@ export function cutShortText(id: string): string {
  * The completed children with an ID from the code that a compensation has undone, or that are compensations themselves. The next
  * start finds such a child, so its work does not happen again.
  */
-export function spentChildren({ data, journal, undoing, way, hasCompensated }: Rewind): string[] {
+export function spentChildren({ data, journal, compensating, way, hasCompensated }: Rewind): string[] {
   if (way !== "repeat" || !hasCompensated) return [];
   const kept = new Set(journal.map(({ child }) => child));
-  const undone = data.journal.find(({ op }) => op === marks.undo)?.undoes ?? [];
-  const compensations = childrenIn(data.seed, undoing).flatMap(({ id, isNamed }) => (isNamed ? id : []));
-  return [...undone, ...compensations].filter((id) => !kept.has(id));
+  const compensated = data.journal.find(({ op }) => op === marks.undo)?.undoes ?? [];
+  const compensations = childrenIn(data.seed, compensating).flatMap(({ id, isNamed }) => (isNamed ? id : []));
+  return [...compensated, ...compensations].filter((id) => !kept.has(id));
 }
 
 /** @param id of one of the {@link spentChildren} that still exists, with its namespace */
-export function spentChildRisk({ seen }: Rewind, id: string): Risk {
+export function spentChildRisk({ seen: view }: Rewind, id: string): Risk {
   return {
     kind: "undone",
-    why: `${seen.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
+    why: `${view.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
     advice: `Delete ${id} first.`,
   };
 }
@@ -118,9 +126,9 @@ export function isWork(entry: JournalEntry): boolean {
 }
 
 /** Only a person knows what a `catch` or a `finally` has undone. */
-function cleanup({ seen, data, way }: Rewind): Risk | undefined {
-  if (way !== "continue" || seen.status === "failed" || !hasCleanedUp(data.journal)) return undefined;
-  const why = `${seen.state.ID} has executed steps after its cancellation, which may have undone its earlier work.`;
+function cleanup({ seen: view, data, way }: Rewind): Risk | undefined {
+  if (way !== "continue" || view.status === "failed" || !hasCleanedUp(data.journal)) return undefined;
+  const why = `${view.state.ID} has executed steps after its cancellation, which may have undone its earlier work.`;
   return { kind: "cleanup", why, advice: "Go back to its start." };
 }
 
@@ -144,20 +152,20 @@ function abortedOnce(plan: Rewind): Risk | undefined {
   };
 }
 
-function largeIteration({ seen, way, unkept }: Rewind): Risk | undefined {
+function largeIteration({ seen: view, way, unkept }: Rewind): Risk | undefined {
   if (way === "repeat" || !unkept.some(({ isRepeatable }) => !isRepeatable)) return undefined;
   return {
     kind: "iteration",
-    why: `${seen.state.ID} has not kept the loop iteration in which it ended. Its calls and messages would happen again.`,
+    why: `${view.state.ID} has not kept the loop iteration in which it ended. Its calls and messages would happen again.`,
     advice: "Go back to a step before the loop.",
   };
 }
 
-function valuesLost({ seen }: Rewind, count: number): Risk {
+function valuesLost({ seen: view }: Rewind, count: number): Risk {
   const values = count === 1 ? "A signal or value" : "Signals or values";
   return {
     kind: "values",
-    why: `${values} that ${seen.state.ID} has received cannot return to it, because it has not kept them.`,
+    why: `${values} that ${view.state.ID} has received cannot return to it, because it has not kept them.`,
     advice: 'Choose a later step, or give "dropSignals" and send them again.',
   };
 }

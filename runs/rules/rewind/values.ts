@@ -10,7 +10,7 @@ import { closedChannelOf, readAs } from "../../format/format.js";
 import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";
 import { caseOps, parseLabel, stepNameIn } from "../../format/operation.js";
 import { childKey } from "../../format/random.js";
-import { letterOf, type FailedIteration, type JournalEntry, type Received } from "../../format/run.js";
+import { storedSignalOf, type FailedIteration, type JournalEntry, type Received } from "../../format/run.js";
 
 /** The value that the run has received or sent with this entry. */
 export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
@@ -68,7 +68,7 @@ export function valuesIn(
   const children = new Set(
     all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),
   );
-  const accepted = new Set(all.flatMap(({ op, answer }) => (answer && !answer.error ? op : [])));
+  const accepted = new Set(all.flatMap(({ op, answer: response }) => (response && !response.error ? op : [])));
   const questions = new Set(all.filter(isQuestion).map(({ op }) => op));
   const firstCalls = all.findIndex(hasToolCalls);
   const afterCalls = new Set(firstCalls < 0 ? [] : all.slice(firstCalls).map(({ op }) => op));
@@ -77,10 +77,10 @@ export function valuesIn(
     if (questions.has(firstOpOfBranch(Select))) return false;
     // An agent in Python waits at inboxes of its program. The model may now ask for other calls.
     if (afterCalls.has(Select) && String(Chan).startsWith(`${inboxPrefix(id)}approve`)) return false;
-    if (fed.has(Chan) || children.has(letterOf(Data).from ?? "")) return false;
+    if (fed.has(Chan) || children.has(storedSignalOf(Data).from ?? "")) return false;
     // Only the run and those that it has started know a private channel.
     if (isPrivateTo(id, String(Chan))) return children.size === 0;
-    return replyKeyIn(Data) === undefined || accepted.has(answerOp(Select));
+    return replyKeyIn(Data) === undefined || accepted.has(responseOp(Select));
   };
   const received = exchanges.filter(({ Op }) => Op === caseOps.recv);
   const finished = [...receivedByLoops(all).map(([, loop]) => loop), ...loops];
@@ -98,8 +98,8 @@ export function isQuestion({ is }: JournalEntry): boolean {
 
 /** Whether this is an answer in which the model of an agent in Python calls a tool. */
 export function hasToolCalls(entry: JournalEntry): boolean {
-  const answer = readAs(entry, "step")?.result?.value as { readonly response?: { readonly output?: unknown } } | null;
-  const output = answer?.response?.output;
+  const response = readAs(entry, "step")?.result?.value as { readonly response?: { readonly output?: unknown } } | null;
+  const output = response?.response?.output;
   return Array.isArray(output) && output.some((item: { readonly call_id?: unknown } | null) => item?.call_id);
 }
 
@@ -109,7 +109,7 @@ function firstOpOfBranch(op: string): string {
 }
 
 /** The operation that answers the request which the select `op` has taken. */
-function answerOp(op: string): string {
+function responseOp(op: string): string {
   return `${op}.2.1`;
 }
 

@@ -42,7 +42,7 @@ const labelLimits = { count: labelsMax, nameBytes: 64, valueBytes: 256 };
 
 /** @throws TypeError, RangeError */
 export function planOf<Input>(
-  process: ProcessRef<Input, unknown>,
+  workflow: ProcessRef<Input, unknown>,
   input: Input,
   options: ScheduleOptions,
   warn: Warn,
@@ -56,8 +56,8 @@ export function planOf<Input>(
   checkLabels(labels);
   const times = named("cron", () => checkedTimes(given, Date.now()));
   return {
-    process: targetOf(process, warn),
-    ...storedInput(copyOfInput(process.wrap ? process.wrap(input) : input, "the input of a schedule")),
+    process: targetOf(workflow, warn),
+    ...storedInput(copyOfInput(workflow.wrap ? workflow.wrap(input) : input, "the input of a schedule")),
     times,
     ...(given.cron !== undefined && times.cron !== given.cron && { cron: given.cron }),
     ...(labels && { labels }),
@@ -98,9 +98,9 @@ function zoneOf(timeZone: string): string {
   }
 }
 
-function targetOf(process: MessageRef, warn: Warn): Target {
-  if (!process) throw new TypeError(`The workflow of a schedule is ${shown(process)}.`);
-  const { name, version, task, within, timeout, priority, isExternal, isUnpinned, isByName, to } = process;
+function targetOf(workflow: MessageRef, warn: Warn): Target {
+  if (!workflow) throw new TypeError(`The workflow of a schedule is ${shown(workflow)}.`);
+  const { name, version, task, within, timeout, priority, isExternal, isUnpinned, isByName, to } = workflow;
   if (to) throw new TypeError("A schedule starts workflows, not messages.");
   if (version === undefined) warn("No worker can run its workflow. Give `set` the definition that `workflow` returns.");
   const hasPriority = Number.isSafeInteger(priority);

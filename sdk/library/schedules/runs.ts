@@ -5,7 +5,7 @@ import { resultChannel } from "../../../protocol/frozen/names.js";
 import { queuedName } from "../../../runs/format/internal.js";
 import { isTimeOfKey } from "../../../runs/format/schedule-keys.js";
 import { otherwise, recv, type Json } from "../../client.js";
-import { unless } from "../../values/errors.js";
+import { ignoring } from "../../values/errors.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { ProcessContext } from "../../workflow/context.js";
@@ -93,7 +93,7 @@ async function lookForRepaired(p: ProcessContext, id: string, prefix: string): P
   if (await endOf(p, id)) return [];
   const { repairedRuns } = (p as OwnContext).instance.settings;
   async function find(): Promise<string[] | false> {
-    const all = (await repairedRuns?.(prefix).catch(unless("forbidden"))) ?? [];
+    const all = (await repairedRuns?.(prefix).catch(ignoring("forbidden"))) ?? [];
     const own = all.filter((one) => isTimeOfKey(one.slice(prefix.length)));
     return own.length > 0 && own;
   }

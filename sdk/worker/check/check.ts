@@ -8,7 +8,7 @@ import { codecKind } from "../../client/checks.js";
 import { queuesOf, type Implementation } from "../../library/activity.js";
 import type { AnyProcess } from "../../workflow/definition.js";
 import { codecList } from "../../values/codec.js";
-import { SlctError, unless } from "../../values/errors.js";
+import { SlctError, ignoring } from "../../values/errors.js";
 import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";
 import type { KindsOf } from "../../values/options.js";
 import type * as web from "../../values/web.js";
@@ -97,7 +97,7 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
   for (const filter of filters) await each(reader.open(filter), (state) => survey.open(state));
   // A token for some workflows may not cover the schedules.
   for (const type of planningTypes.filter((one) => types?.includes(one) === false))
-    await each(reader.open({ type }), (state) => survey.open(state)).catch(unless("forbidden"));
+    await each(reader.open({ type }), (state) => survey.open(state)).catch(ignoring("forbidden"));
   for (const [type, usage] of survey.usages)
     await each(completedRuns(reader, { type, usage, samples }), (state) => survey.completed(state, usage));
   for (const filter of filters) {
@@ -137,7 +137,7 @@ async function* completedRuns(
     count < samples * searchedPerSample && (count < scoutsMax || [...wanted.values()].some((left) => left > 0));
   for await (const state of reader.newest({ type, status: "done" }, wantsMore)) {
     // A completed run whose key is no longer in use cannot break.
-    const data = await reader.dataOf(state).catch(unless("bad_answer"));
+    const data = await reader.dataOf(state).catch(ignoring("bad_answer"));
     if (data === undefined || !("result" in data) || "error" in data.result) continue;
     const left = wanted.get(data.version);
     if (left !== undefined) wanted.set(data.version, left - 1);

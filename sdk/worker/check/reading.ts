@@ -3,10 +3,10 @@
  */
 import type { Json, StateOut } from "../../../protocol/responses.js";
 import type { DefinitionOut } from "../../../protocol/definitions.js";
-import { isProcessData } from "../../../runs/format/format.js";
+import { isRunData } from "../../../runs/format/format.js";
 import { prefixOf } from "../../../protocol/names.js";
 import { labelOf } from "../../../runs/format/operation.js";
-import { isEnvelope, runOf, type ProcessData, type RunningData } from "../../../runs/format/run.js";
+import { isEnvelope, runOf, type RunData, type RunningData } from "../../../runs/format/run.js";
 import { upTo } from "../../../protocol/serves.js";
 import type { Client } from "../../client.js";
 import type { CallOptions } from "../../client/request.js";
@@ -14,7 +14,7 @@ import type { ListStatesOptions, StateFilter, WholeState } from "../../client/st
 import { storesOf } from "../../client/access.js";
 import type { Codecs } from "../../values/codec.js";
 import { read, readResults, type Coding } from "../../values/coding.js";
-import { SlctError, unless } from "../../values/errors.js";
+import { SlctError, ignoring } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 import { withJournal } from "../../values/stored.js";
 
@@ -45,7 +45,9 @@ export class Reader {
   async *open(filter: StateFilter): AsyncGenerator<StateOut> {
     const open = { ...filter, status: "open" as const };
     // Nodes up to 0.3 lack this filter.
-    const hasFilter = await this.#client.listStates({ ...open, ...this.#call, limit: 1 }).catch(unless("bad_request"));
+    const hasFilter = await this.#client
+      .listStates({ ...open, ...this.#call, limit: 1 })
+      .catch(ignoring("bad_request"));
     for await (const state of this.#states(hasFilter ? open : filter)) if (isOpen(state)) yield state;
   }
 
@@ -64,27 +66,27 @@ export class Reader {
 
   /** The state as it is now. Undefined if it was deleted. */
   again({ ID }: StateOut): Promise<WholeState | undefined> {
-    return this.#client.getState(ID, this.#call).catch(unless("not_found"));
+    return this.#client.getState(ID, this.#call).catch(ignoring("not_found"));
   }
 
   /** The state with its journal. That is a newer state if the run has dropped entries meanwhile. */
   async whole(state: StateOut): Promise<WholeState | undefined> {
     if (!state.JournalLength) return state;
-    const Journal = await this.#client.getJournal(state, this.#call).catch(unless("not_found"));
+    const Journal = await this.#client.getJournal(state, this.#call).catch(ignoring("not_found"));
     return Journal ? { ...state, Journal } : this.again(state);
   }
 
   /** Undefined if the state is no run. @throws SlctError if it cannot be read */
-  async dataOf({ ID, Data }: StateOut): Promise<ProcessData | undefined> {
+  async dataOf({ ID, Data }: StateOut): Promise<RunData | undefined> {
     const data: unknown = await read(this.#codingOf(ID), Data);
-    if (isProcessData(data)) return data;
+    if (isRunData(data)) return data;
     const isLikeRun = isRecord(data) && ["process", "version", "seed", "turn"].every((member) => member in data);
     if (!isLikeRun) return undefined;
     throw new SlctError("bad_answer", "a newer release of the SDK has written it");
   }
 
   /** What the run has kept, with its journal. @throws SlctError if it cannot be read */
-  async runOf({ ID, Journal = [] }: WholeState, data: ProcessData): Promise<RunningData | undefined> {
+  async runOf({ ID, Journal = [] }: WholeState, data: RunData): Promise<RunningData | undefined> {
     const kept = runOf(data);
     return kept && !isEnvelope(kept)
       ? withJournal(kept, this.#codingOf(ID), () => Promise.resolve(Journal))
@@ -97,13 +99,13 @@ export class Reader {
   }
 
   /** The state as the next worker would get it. A deployment may end its holder, so a lease counts as a lost delivery. */
-  async handedOut(state: StateOut, { turn }: RunningData): Promise<StateOut> {
+  async delivered(state: StateOut, { turn }: RunningData): Promise<StateOut> {
     if (state.Status === "waiting") return state;
     if (state.Status !== "running") {
-      const why = await this.#client.why(state.ID, this.#call).catch(unless("not_found"));
+      const why = await this.#client.why(state.ID, this.#call).catch(ignoring("not_found"));
       return { ...state, Attempt: (why?.Attempt ?? 0) + 1 };
     }
-    const run = await this.#client.getRun(state.ID, this.#call).catch(unless("not_found", "bad_answer"));
+    const run = await this.#client.getRun(state.ID, this.#call).catch(ignoring("not_found", "bad_answer"));
     const now = run?.Version === state.Version ? (run.Now ?? []) : [];
     const steps = now.filter(({ Kind, Status }) => Kind === "step" && Status === "running");
     const begun = steps.map(({ Op, Name = "" }): Json => ({ op: Op, is: labelOf({ kind: "step", name: Name }), turn }));
@@ -112,13 +114,13 @@ export class Reader {
 
   /** What workers have declared. None if the token may not list that. */
   async definitions(): Promise<readonly DefinitionOut[]> {
-    return (await this.#client.listDefinitions(this.#call).catch(unless("forbidden"))) ?? [];
+    return (await this.#client.listDefinitions(this.#call).catch(ignoring("forbidden"))) ?? [];
   }
 
   /** The versions of a workflow that workers have now, as far as one node knows. */
   async servedVersions(name: string): Promise<string[]> {
     const asked = this.#client.listWorkers({ prefix: prefixOf(name), ...this.#call });
-    const { Workers = [] } = (await asked.catch(unless("forbidden"))) ?? {};
+    const { Workers = [] } = (await asked.catch(ignoring("forbidden"))) ?? {};
     const types = Workers.flatMap(({ Active, Types }) => (Active ? Types : []));
     const offers = types.flatMap(({ Type, Serves = [] }) => (Type === name ? Serves : []));
     return offers.filter((one) => !one.startsWith(upTo("")));

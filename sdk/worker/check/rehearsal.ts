@@ -7,7 +7,7 @@ import { stepNameIn } from "../../../runs/format/operation.js";
 import { rewoundData } from "../../../runs/rules/rewind/data.js";
 import { rewind } from "../../../runs/rules/rewind/rewind.js";
 import { readRetrySelect, type DoneData, type RunningData } from "../../../runs/format/run.js";
-import { see } from "../../../runs/views/summary.js";
+import { viewOf } from "../../../runs/views/summary.js";
 import {
   brokenBy,
   firstStepOf,
@@ -16,7 +16,7 @@ import {
   withoutSpill,
   type Run,
 } from "../../interpreter/for-worker.js";
-import { ProcessLog } from "../../workflow/log.js";
+import { RunLog } from "../../workflow/log.js";
 import { Runner } from "../../workflow/runner.js";
 import type { Settings } from "../../workflow/settings.js";
 import { firstLineOf } from "../../session/returns.js";
@@ -95,8 +95,8 @@ interface Retry {
 export function retryOf(state: StateOut, done: DoneData, data: RunningData): Retry | undefined {
   const { result, run, owed } = done;
   if (!("error" in result) || (run === undefined && (!owed || owed.isFinal))) return undefined;
-  const seen = see(state, done);
-  const plan = seen && rewind(seen, data, { verb: "retry" });
+  const view = viewOf(state, done);
+  const plan = view && rewind(view, data, { verb: "retry" });
   if (typeof plan !== "object") return undefined;
   const failed = plan.startsOver ? [] : plan.removed.filter((entry) => readAs(entry, "step") && errorOf(entry));
   const outside = { gaps: { children: {} }, received: data.received ?? [], nowMs: 0, newSeed: () => data.seed };
@@ -130,7 +130,7 @@ export function problemOf(error: unknown, id: string): Problem {
 
 function settingsOf({ state, found, surroundings }: Rehearsal): Settings {
   const ignore = () => undefined;
-  const silent = { warn: ignore, log: new ProcessLog(ignore), nowMs: () => 0, hasOneCommit: true };
+  const silent = { warn: ignore, log: new RunLog(ignore), nowMs: () => 0, hasOneCommit: true };
   return { ...originOf(state, found), ...surroundings, ...silent };
 }
 
@@ -138,8 +138,8 @@ function settingsOf({ state, found, surroundings }: Rehearsal): Settings {
 function settingsOfRepeated(rehearsal: Rehearsal): Settings {
   const settings = settingsOf(rehearsal);
   if (settings.move) return settings;
-  const process = { ...settings.process, keepsOlderWays: true as const };
-  return { ...settings, process, mayHaveBegun: mayHaveBegun(settings.data, rehearsal.state.LastDetails, true) };
+  const workflow = { ...settings.workflow, keepsOlderWays: true as const };
+  return { ...settings, workflow, mayHaveBegun: mayHaveBegun(settings.data, rehearsal.state.LastDetails, true) };
 }
 
 function withoutSelects(rehearsal: Rehearsal): Rehearsal {

@@ -68,7 +68,7 @@ export class Survey {
     if (!isCovered) return this.#plan(read);
     if (read.data.task) return this.#task(read);
     const { data } = read;
-    const state = await reader.handedOut(read.state, data);
+    const state = await reader.delivered(read.state, data);
     const { problem, warnings, need } = await this.#judge(state, data, rehearseOpen);
     const now = problem?.isGuess && looks < looksMax ? await reader.again(state) : undefined;
     if (now) return this.open(now, looks + 1);
@@ -164,7 +164,7 @@ export class Survey {
     let found: Rehearsal["found"] | undefined;
     try {
       found = this.#registry.find(data);
-      need.to = found.process.version;
+      need.to = found.workflow.version;
       need.from = found.migratedFrom ?? need.to;
       const surroundings = { ...this.#options.surroundings, guard, onSince, onStoredLoop };
       return { problem: await rehearse({ state, found, surroundings }), warnings, need };
@@ -218,10 +218,10 @@ interface Planning {
   readonly rule?: { readonly quietMs?: unknown; readonly target?: Target } | null;
 }
 
-function targetOf({ process, input, loops = {} }: RunningData): Target | undefined {
-  if (process === queuedName) return (input as { readonly run?: Target } | null)?.run;
+function targetOf({ process: workflow, input, loops = {} }: RunningData): Target | undefined {
+  if (workflow === queuedName) return (input as { readonly run?: Target } | null)?.run;
   const { plan, rule } = (Object.values(loops)[0]?.carry ?? {}) as Planning;
-  if (process === scheduleName) return plan?.process;
+  if (workflow === scheduleName) return plan?.process;
   return rule?.quietMs === undefined ? undefined : rule.target;
 }
 

@@ -5,7 +5,7 @@
  * leader can begin again. The design: docs/decisions/045-converting-gates.md.
  */
 import {
-  answerChannel,
+  gateReplyChannel,
   gateChannel,
   limitType,
   passOf,
@@ -235,7 +235,7 @@ function requeue(txn: Txn, site: Site, ticket: Ticket): void {
   const isAsking = (one: Case | undefined) =>
     one?.op === "send"
       ? one.chan === queue && ticketIn(parse(one.data))?.pass === ticket.pass
-      : one?.op === "recv" && one.chan === space + answerChannel(passOf(ticket));
+      : one?.op === "recv" && one.chan === space + gateReplyChannel(passOf(ticket));
   const run = openRun(txn, site, space + ticket.id);
   const select = run?.now.selects.find(({ cases }) => isAsking(cases[0]));
   const delivered = run?.now.lock?.delivered ?? [];

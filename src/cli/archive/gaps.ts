@@ -5,7 +5,7 @@
  * their ends. So nothing is lost while the cluster still has a run that is older than all those which the archive lacks.
  * Without such a run, the retention time decides, unless the cluster contradicts it: it may have been shorter before.
  */
-import { unless } from "../../../sdk/values/errors.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { exits, Stopped } from "../errors.js";
 import { spanText } from "../text.js";
 import type { End } from "./files.js";
@@ -53,5 +53,5 @@ async function hasRunBefore(source: Source, before: number): Promise<boolean> {
 
 /** A run that was retried or restarted is missing among the ended runs, but retention has not deleted it. */
 async function exists({ client, calls }: Source, { ID }: End): Promise<boolean> {
-  return (await client.getRun(ID, calls).catch(unless("not_found"))) !== undefined;
+  return (await client.getRun(ID, calls).catch(ignoring("not_found"))) !== undefined;
 }

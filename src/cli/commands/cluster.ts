@@ -52,10 +52,10 @@ function addMembers(member: Command): void {
   const change = async ({ client, endpoints, out, signal }: Shell, words: string[], done: "added" | "moved") => {
     const { id, peer: Peer, api: API } = machineOf(words.join("="), new URL(endpoints[0] ?? "").protocol);
     const options = { signal, timeoutMs: changeMs };
-    const answer = await (done === "added"
+    const response = await (done === "added"
       ? client.addMember({ ID: id, Peer, API }, options)
       : client.moveMember(id, { Peer, API }, options));
-    await out.done(answer, id, `${id} is ${done}: ${Peer}, ${API}. Next: slct wait --healthy`);
+    await out.done(response, id, `${id} is ${done}: ${Peer}, ${API}. Next: slct wait --healthy`);
   };
   member
     .command("add <machine...>")

@@ -5,7 +5,7 @@ import { Option, type Command } from "@commander-js/extra-typings";
 import { pageMax } from "../../../protocol/paths.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import type { RetryRunOptions } from "../../../sdk/client/retries.js";
-import { unless } from "../../../sdk/values/errors.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { messageOf, noteOf, UsageError } from "../errors.js";
 import { eachOf } from "../many.js";
 import { retryText } from "../runs/repair-text.js";
@@ -94,7 +94,7 @@ async function apply(shell: Shell, action: Action, id: string, options: Options)
     case "retry":
       return client.retry(id, detailsOf(shell, options));
     case "resume": {
-      const done = await client.resumeRun(id, detailsOf(shell, options)).catch(unless("ended"));
+      const done = await client.resumeRun(id, detailsOf(shell, options)).catch(ignoring("ended"));
       for (const warning of done?.Warnings ?? []) shell.out.warn(noteOf(warning));
       return done?.Resumed === true;
     }
@@ -121,7 +121,7 @@ async function previewOne(shell: Shell, action: Action, id: string, options: Opt
   if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
   if (action === "cancel") await warnOfChildren(shell, run);
   if (action !== "retry") return report(shell, action, id, true);
-  const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(unless("not_failed"));
+  const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(ignoring("not_failed"));
   if (plan === undefined) return reportUnchanged(shell, action, run, options);
   return out.format === "table" ? out.write(retryText(plan)) : out.done(plan, id);
 }
@@ -138,7 +138,7 @@ async function warnOfChildren({ client, out, signal, suggest }: Shell, run: RunO
   let named = 0;
   for (const id of new Set(started)) {
     if (named === childrenMax) return out.warn(noteOf(`${run.ID} may have further open children`));
-    const child = await client.getRun(id, { signal }).catch(unless("not_found", "forbidden"));
+    const child = await client.getRun(id, { signal }).catch(ignoring("not_found", "forbidden"));
     if (child === undefined || child.EndedAt !== undefined || child.Activity !== undefined) continue;
     named += 1;
     const fate = `its child ${id} is ${child.Status}, and continues unless an open scope or map has started it`;

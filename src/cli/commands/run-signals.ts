@@ -83,10 +83,10 @@ export function addAsk(run: Command): void {
           { wait, requestId = randomHex(8), ...flags },
         ) => {
           const value = await valueOf(written, flags, invocation);
-          const answer = await repeatable(option("request-id", requestId), () =>
+          const response = await repeatable(option("request-id", requestId), () =>
             client.run(id).ask(name, value, { signal, requestId, ...(wait && { wait }) }),
           );
-          await out.json(answer ?? null);
+          await out.json(response ?? null);
         },
       ),
     );

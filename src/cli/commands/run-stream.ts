@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { RunOut } from "../../../protocol/runs.js";
-import { SlctError, unless } from "../../../sdk/values/errors.js";
+import { SlctError, ignoring } from "../../../sdk/values/errors.js";
 import { whole } from "../arguments.js";
 import { noteOf } from "../errors.js";
 import { StreamText } from "../runs/stream-text.js";
@@ -60,7 +60,7 @@ async function print(shell: Shell, id: string, name: string, options: Options): 
   } finally {
     await text.endLine();
   }
-  const after = await getRun().catch(unless("not_found"));
+  const after = await getRun().catch(ignoring("not_found"));
   if (text.isEmpty && lacks(after))
     throw new SlctError("not_found", absence(readable(after), name, ""), { status: 404 });
   if (after?.Error) out.warn(noteOf(`${id} is ${after.Status}: ${after.Error.Message}`));

@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { pages, type Page } from "../../../sdk/client/request.js";
-import { unless } from "../../../sdk/values/errors.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { splitId } from "../../../protocol/frozen/names.js";
 import { messageName, scheduleName, typeOf } from "../../../protocol/names.js";
 import { statePath } from "../../../protocol/paths.js";
@@ -122,5 +122,5 @@ const timers: View<out.TimerOut> = {
 /** The timer of a schedule is in a child that has a random key. @returns the ID of the schedule */
 async function scheduleOf({ client, signal }: Shell, id: string): Promise<string | undefined> {
   if (typeOf(splitId(id).id) !== messageName(scheduleName)) return undefined;
-  return (await client.getRun(id, { signal }).catch(unless("not_found")))?.Parent;
+  return (await client.getRun(id, { signal }).catch(ignoring("not_found")))?.Parent;
 }

@@ -32,8 +32,8 @@ export async function leaderAt(api: string): Promise<string | undefined> {
 export async function poll<T>(ask: () => Promise<T | undefined>, withinMs: number): Promise<T | undefined> {
   const end = performance.now() + withinMs;
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined || performance.now() > end) return answer;
+    const response = await ask();
+    if (response !== undefined || performance.now() > end) return response;
     await pause(stepMs);
   }
 }

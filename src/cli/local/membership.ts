@@ -41,11 +41,11 @@ async function ask(apis: readonly string[], method: string, path: string, body?:
   let last = "no node answers";
   const done = await poll(async () => {
     for (const api of apis) {
-      const answer = await request(`${api}${path}`, method, body);
-      if (answer === undefined) continue;
-      if (answer.status < 300 || (method === "DELETE" && answer.status === 404)) return true;
-      last = answer.text;
-      if (answer.status < 500) throw new Error(`${method} ${path}: ${answer.status} ${last}`);
+      const response = await request(`${api}${path}`, method, body);
+      if (response === undefined) continue;
+      if (response.status < 300 || (method === "DELETE" && response.status === 404)) return true;
+      last = response.text;
+      if (response.status < 500) throw new Error(`${method} ${path}: ${response.status} ${last}`);
     }
     return undefined;
   }, withinMs);

@@ -74,10 +74,10 @@ export function startNode(
     logFile,
     ended,
     ask: async (message) => {
-      const answered = new Promise((resolve) => child.once("message", resolve));
+      const responded = new Promise((resolve) => child.once("message", resolve));
       // Ignores the error that `send` reports if the node has ended.
       child.send(message, () => undefined);
-      await Promise.race([answered, ended]);
+      await Promise.race([responded, ended]);
     },
     kill: () => void child.kill("SIGKILL"),
     stop: () => stop(child, ended),

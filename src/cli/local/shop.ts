@@ -16,7 +16,7 @@ const trucks = "free-trucks";
 const customers = ["acme", "globex", "initech"] as const;
 
 /** Stands for a request to another service, which takes about `ms`. */
-const ask = <T>(ms: number, answer: T) => pause(ms * (0.8 + 0.4 * Math.random()), answer);
+const ask = <T>(ms: number, response: T) => pause(ms * (0.8 + 0.4 * Math.random()), response);
 
 const payment = workflow("payment", { version: 1 }, async (p, { total, card }: Order) => {
   await p.step("look up card", () => ask(70, { brand: "Visa", last4: "4242" }));
@@ -54,8 +54,9 @@ const order = workflow(
     p.vars.reserved = shelf;
     p.vars.receipt = (await p.call(payment, input, { id: key })).receipt;
     if (input.total > approvalAbove) {
-      const answer = await p.select({ approve: p.inbox("approve"), late: p.after("2 days") });
-      if (answer.tag === "late" || !answer.value) throw new Failure("the order was not approved", { code: "refused" });
+      const response = await p.select({ approve: p.inbox("approve"), late: p.after("2 days") });
+      if (response.tag === "late" || !response.value)
+        throw new Failure("the order was not approved", { code: "refused" });
     }
     const { parcel } = await p.call(pack, key);
     p.spawn(delivery, parcel, { id: key });

@@ -82,8 +82,8 @@ async function countOthers(client: Client, { Type }: RunOut, options: CallOption
   return page?.Counts && { count: Math.max(0, page.Counts.retrying - 1), isComplete: page.Complete !== false };
 }
 
-function optional<T>(answer: Promise<T>): Promise<T | undefined> {
-  return answer.catch((error: unknown) => {
+function optional<T>(response: Promise<T>): Promise<T | undefined> {
+  return response.catch((error: unknown) => {
     if (isSlctError(error)) return undefined;
     throw error;
   });

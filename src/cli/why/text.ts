@@ -153,13 +153,13 @@ function partnerLines(wait: WaitOut, { KnownSince }: WhyOut): Line[] {
 }
 
 /** The state's own waits have told whom it waits for. The graph adds something if those wait too. */
-function graphLines({ why: { ID, Links, Circle }, names }: Facts): Line[] {
-  const links = Circle?.Links ?? (Links.some((link) => link.ID !== ID) ? Links.slice(0, linksMax) : []);
+function graphLines({ why: { ID, Links, Circle: Deadlock }, names }: Facts): Line[] {
+  const links = Deadlock?.Links ?? (Links.some((link) => link.ID !== ID) ? Links.slice(0, linksMax) : []);
   return [
-    Circle && `These wait for each other: ${[...Circle.Members, Circle.Members[0]].join(" → ")}`,
-    !Circle && links.length > 0 && "Who waits for whom:",
+    Deadlock && `These wait for each other: ${[...Deadlock.Members, Deadlock.Members[0]].join(" → ")}`,
+    !Deadlock && links.length > 0 && "Who waits for whom:",
     ...links.map((link) => `  ${link.ID} waits for ${linkText(link, names)}`),
-    !Circle && links.length > 0 && Links.length > linksMax && `  and ${Links.length - linksMax} more: see -o json`,
+    !Deadlock && links.length > 0 && Links.length > linksMax && `  and ${Links.length - linksMax} more: see -o json`,
   ];
 }
 

@@ -138,7 +138,7 @@ export class Attempts {
   }
 
   /** The service has stored a commit of this run. It has the end of each attempt that the run has got. */
-  stored({ origin: { id }, open, portions }: Run): void {
+  stored({ origin: { id }, open, partialCommits: portions }: Run): void {
     const held = this.#held.get(id);
     if (held === undefined || portions.length > 0) return;
     held.ended = held.ended.filter(({ n, entry }) => {

@@ -8,7 +8,7 @@ import { screening } from "../../../sdk/workflow/received.js";
 import { after, at, otherwise, recv, send, type Case } from "../../../sdk/values/cases.js";
 import { take, type Place } from "../../../sdk/values/take.js";
 import { wrongName, type Branches } from "./branches.js";
-import type { Answer, WireCase } from "./messages.js";
+import type { WorkerAnswer, WireCase } from "./messages.js";
 
 /** What any case can give. */
 export interface Selected extends Partial<Omit<Asked<unknown, unknown>, "ok">> {
@@ -58,6 +58,6 @@ export function hasReceived({ Inbox, Request, Recv }: WireCase, { ok }: Selected
   return ok && (Inbox ?? Request ?? Recv) !== undefined;
 }
 
-export function answerOf(wire: WireCase, { tag, value, headers, closed }: Selected): Omit<Answer, "Op"> {
+export function answerOf(wire: WireCase, { tag, value, headers, closed }: Selected): Omit<WorkerAnswer, "Op"> {
   return { Case: Number(tag), Value: wire.Take ? (value as Place).name : value, Headers: headers, Closed: closed };
 }

@@ -20,7 +20,7 @@ import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.j
 import { bugAt, failureOf, wireErrorOf } from "./errors.js";
 import { drop, interrupt, refuse } from "./interruptions.js";
 import { beginItem, finishItem, finishMap, openMap } from "./maps.js";
-import type { Answer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "./messages.js";
+import type { WorkerAnswer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "./messages.js";
 import { startOf } from "./starts.js";
 import { fromWire } from "./values.js";
 
@@ -87,7 +87,7 @@ export class Commands {
       case "branch":
       case "item": {
         const { op } = this.#instance.name(scope, { kind: "go" });
-        this.#branches.add(Op, newScope(op, scope.thread.cancellation.newThread(), scope), branch);
+        this.#branches.add(Op, newScope(op, scope.branch.cancellation.newBranch(), scope), branch);
         return command.Do === "item" ? beginItem(branch) : undefined;
       }
       case "call":
@@ -118,7 +118,7 @@ export class Commands {
     }
   }
 
-  #atOnce(command: Placed, branch: Branch, p: OwnContext, operation: Operation): Omit<Answer, "Op"> {
+  #atOnce(command: Placed, branch: Branch, p: OwnContext, operation: Operation): Omit<WorkerAnswer, "Op"> {
     const { Value = null } = command;
     if (command.Do === "spawn") {
       const { ref, options } = startOf(command, this.#instance);
@@ -138,7 +138,11 @@ export class Commands {
   }
 
   /** Runs an operation, and emits its answer. */
-  #wait(command: Placed, branch: Branch, run: (p: OwnContext, own: Operation) => Promise<Omit<Answer, "Op">>): void {
+  #wait(
+    command: Placed,
+    branch: Branch,
+    run: (p: OwnContext, own: Operation) => Promise<Omit<WorkerAnswer, "Op">>,
+  ): void {
     const { Op, Do, Place } = command;
     const { scope } = branch;
     const waits = Array.from({ length: numbers[Do] }, (_, at) => lastOp({ ...scope, count: scope.count + at + 1 }));
@@ -146,7 +150,7 @@ export class Commands {
     const hidden = waits.slice(1);
     for (const entry of hidden) this.#hidden.add(entry);
     (branch.operations ??= new Map()).set(Op, operation);
-    const answer = (outcome: Omit<Answer, "Op">) => {
+    const answer = (outcome: Omit<WorkerAnswer, "Op">) => {
       for (const entry of hidden) this.#hidden.delete(entry);
       operation.waits = undefined;
       if (Do !== "select") this.#timer = undefined;
@@ -166,7 +170,7 @@ export class Commands {
       .catch((error: unknown) => this.#outside.pause(error, Place));
   }
 
-  async #step(command: Of<"step">, p: OwnContext, scope: Scope): Promise<Omit<Answer, "Op">> {
+  async #step(command: Of<"step">, p: OwnContext, scope: Scope): Promise<Omit<WorkerAnswer, "Op">> {
     const { Op, Name, Options, Args, Checkpoint, Place } = command;
     const { run } = this.#instance;
     let notes: object | undefined;
@@ -203,7 +207,11 @@ export class Commands {
     if (unstored.effects.has(op) || postponed.has(op)) Object.assign(entry, present({ args }));
   }
 
-  async #select({ Cases, Choice }: Of<"select">, p: OwnContext, operation: Operation): Promise<Omit<Answer, "Op">> {
+  async #select(
+    { Cases, Choice }: Of<"select">,
+    p: OwnContext,
+    operation: Operation,
+  ): Promise<Omit<WorkerAnswer, "Op">> {
     let entry: string | undefined;
     const cases = Cases.map((wire) => caseOf(wire, { p, branches: this.#branches }, ({ Select }) => (entry = Select)));
     const [only, other] = Cases;
@@ -235,7 +243,7 @@ export class Commands {
     }
   }
 
-  async #loop(Op: string, first: unknown, outer: Branch): Promise<Omit<Answer, "Op">> {
+  async #loop(Op: string, first: unknown, outer: Branch): Promise<Omit<WorkerAnswer, "Op">> {
     const iterate = async (Value: unknown, scope: Scope) => {
       const branch = this.#branches.add(Op + scope.path.slice(scope.path.lastIndexOf("@")), scope, outer);
       const ended = this.#outcomeOf(Op);

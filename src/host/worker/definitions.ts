@@ -13,12 +13,12 @@ import { hostReadBytesMax } from "../../../sdk/values/coding.js";
 import { Execution, type Surroundings } from "./execution.js";
 import { askForFields } from "./fields.js";
 import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
-import { targetOf, type HostedProcess } from "./starts.js";
+import { targetOf, type HostedWorkflow } from "./starts.js";
 
 /** @throws SlctError, RangeError or TypeError for a wrong declaration */
 export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyProcess[] {
   const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
-  const own: HostedProcess[] = [];
+  const own: HostedWorkflow[] = [];
   const fieldsOf = (input: Json, fields: readonly string[]) => askForFields(surroundings.link, input, fields);
   const common = {
     siblings: own,

@@ -5,11 +5,11 @@ import { isOperation, readEntry, type WaitEntry } from "../../../runs/format/for
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
 import { caseOps, parseLabel } from "../../../runs/format/operation.js";
-import { placeName, type JournalEntry, type Letter } from "../../../runs/format/run.js";
+import { placeName, type JournalEntry, type StoredSignal } from "../../../runs/format/run.js";
 import { clockAfter, comingEntries, drawingEpoch, type Run } from "../../../sdk/interpreter/for-code.js";
 import { readError } from "../../../sdk/values/errors.js";
 import { wireErrorOf } from "./errors.js";
-import type { Answer, Event } from "./messages.js";
+import type { WorkerAnswer, Event } from "./messages.js";
 
 export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;
@@ -55,16 +55,16 @@ export function isUnaccepted({ isReplay, data, registered, retries, loops, ended
   return isReplay && !operations.some(isOperation) && !hasOpenWork && !hasFailedLater;
 }
 
-function outcomeOf(id: string, { op, is }: JournalEntry, wait: WaitEntry): Omit<Answer, "Op"> | undefined {
+function outcomeOf(id: string, { op, is }: JournalEntry, wait: WaitEntry): Omit<WorkerAnswer, "Op"> | undefined {
   const operation = parseLabel(is);
   const { Op, Chan } = (operation?.kind === "select" && operation.cases[wait.case]) || {};
   const chan = String(Chan ?? "");
-  const letter = (wait.data ?? {}) as Partial<Letter>;
+  const storedSignal = (wait.data ?? {}) as Partial<StoredSignal>;
   if (Op === caseOps.take) return { Value: placeName(op) };
   if (Op !== caseOps.recv) return Op !== undefined && wait.isOk ? {} : undefined;
   if (isInboxOf(id, chan) || requestNameIn(chan) !== undefined)
-    return wait.isOk ? { Value: letter.value, Headers: letter.headers } : undefined;
+    return wait.isOk ? { Value: storedSignal.value, Headers: storedSignal.headers } : undefined;
   if (resultOwner(chan) !== undefined || isPromiseOf(id, chan))
-    return wait.error ? { Error: wireErrorOf(readError(wait.error)) } : { Value: letter.value };
+    return wait.error ? { Error: wireErrorOf(readError(wait.error)) } : { Value: storedSignal.value };
   return { Value: wait.data, Closed: wait.isOk ? undefined : true };
 }

@@ -6,13 +6,13 @@
  * that verdict, and asks for no further lease until the worker has spoken.
  */
 import type { StateOut } from "../../../protocol/responses.js";
-import type { Service } from "../../../sdk/worker/requests.js";
+import type { SessionRequests } from "../../../sdk/worker/requests.js";
 import type { Link } from "./link.js";
 
 /** @param holds whether the session has this run */
-export function leasingWhileAlive(send: Service, link: Link, holds: (id: string) => boolean): Service {
+export function leasingWhileAlive(send: SessionRequests, link: Link, holds: (id: string) => boolean): SessionRequests {
   let spoken: Promise<void> | undefined;
-  const lease: Service = async (call, options) => {
+  const lease: SessionRequests = async (call, options) => {
     if (spoken) await untilAborted(spoken, options.signal);
     const answer = (await send(call, options)) as StateOut | readonly StateOut[];
     const hasLostLease = [answer].flat().some(({ ID, Attempt = 1 }) => Attempt > 1 && holds(ID));
@@ -22,7 +22,7 @@ export function leasingWhileAlive(send: Service, link: Link, holds: (id: string)
   return (call, options) => (call.kind === "poll" || call.kind === "lock" ? lease : send)(call, options);
 }
 
-function untilAborted(wait: Promise<void>, signal: Parameters<Service>[1]["signal"]): Promise<void> {
+function untilAborted(wait: Promise<void>, signal: Parameters<SessionRequests>[1]["signal"]): Promise<void> {
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason as Error);
     signal.addEventListener("abort", abort);

@@ -22,7 +22,7 @@ export function openMap(
   const stored = readAs(entry, "effect")?.inputFingerprint ?? fingerprint;
   const hasOtherKey = !haveSameKey(stored, fingerprint) && stored.startsWith(`${Count} items `);
   const { op } = instance.name(outer.scope, { kind: "map" }, { given: hasOtherKey ? stored : fingerprint });
-  const branch = branches.add(Op, newScope(op, outer.scope.thread.cancellation.newThread(), outer.scope), outer);
+  const branch = branches.add(Op, newScope(op, outer.scope.branch.cancellation.newBranch(), outer.scope), outer);
   branch.map = beginMap(instance.run, branch.scope, { total: Count, concurrency: Concurrency, fingerprint });
   return branch.map.concurrency;
 }

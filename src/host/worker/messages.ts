@@ -208,7 +208,8 @@ export interface AttemptOrder {
 }
 
 /** events.ts adds `At` and `Epoch`. */
-export type Event = { readonly Start: RunStart } | { readonly Cancel: WireError } | { readonly Undo: string } | Answer;
+export type Event =
+  { readonly Start: RunStart } | { readonly Cancel: WireError } | { readonly Undo: string } | WorkerAnswer;
 
 export interface RunStart {
   readonly ID: string;
@@ -226,7 +227,7 @@ export interface RunStart {
   readonly Retried?: true;
 }
 
-export interface Answer {
+export interface WorkerAnswer {
   readonly Op: string;
   readonly Branch?: string | undefined;
   readonly Case?: number | undefined;

@@ -19,11 +19,11 @@ export function observerOf({ kinds, send }: ReportOptions): Observer {
   };
   return {
     polled: (Result) => report({ Is: "polled", Result }),
-    attempted: ({ process, step = "" }, { result, seconds }) =>
-      report({ Is: "attempted", Workflow: process, Step: step, Result: result, For: Math.round(seconds * 1000) }),
-    left: ({ processId, process }, Result, error) => {
+    attempted: ({ process: workflow, step = "" }, { result, seconds }) =>
+      report({ Is: "attempted", Workflow: workflow, Step: step, Result: result, For: Math.round(seconds * 1000) }),
+    left: ({ processId, process: workflow }, Result, error) => {
       const Error = error === undefined ? undefined : wireErrorOf(error);
-      report({ Is: "left", ID: processId, Workflow: process, Result, Error });
+      report({ Is: "left", ID: processId, Workflow: workflow, Result, Error });
     },
   };
 }

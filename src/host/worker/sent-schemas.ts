@@ -4,7 +4,7 @@
  * The compiler keeps their fields equal to those of the types in messages.ts.
  */
 import type { SchemaObject } from "ajv";
-import type { Answer, HostMessage, RunStart } from "./messages.js";
+import type { WorkerAnswer, HostMessage, RunStart } from "./messages.js";
 import { count, error, flag, listOf, ms, name, object, oneOf, record, text, texts, union } from "./schemas.js";
 
 type FieldsOf<T> = Record<Exclude<keyof T, "Is">, SchemaObject>;
@@ -42,7 +42,7 @@ const start = objectOf<RunStart>(
   "Unaccepted",
   "Retried",
 );
-const answer: FieldsOf<Answer> = {
+const answer: FieldsOf<WorkerAnswer> = {
   Op: name,
   Branch: text,
   Case: count,

@@ -11,7 +11,7 @@ import { assemble, type WorkerParts } from "../../../sdk/worker/assemble.js";
 import type { Logger } from "../../../sdk/worker/logger.js";
 import { settingsOf } from "../../../sdk/worker/options.js";
 import { Registry } from "../../../sdk/worker/registry.js";
-import type { Service } from "../../../sdk/worker/requests.js";
+import type { SessionRequests } from "../../../sdk/worker/requests.js";
 import type { Connection } from "./connect.js";
 import { leasingWhileAlive } from "./leasing.js";
 import type { Link } from "./link.js";
@@ -71,7 +71,7 @@ export class Serving {
     };
     // In virtual time a worker with a `Lease` has no heartbeats, and its requests come at no particular time.
     const mayHaveHeartbeats = lease === undefined || clock === undefined;
-    const around = (send: Service): Service =>
+    const around = (send: SessionRequests): SessionRequests =>
       mayHaveHeartbeats ? leasingWhileAlive(send, options.link, (id) => this.#parts.driver.holds(id)) : send;
     const identify = () => ({ worker, hasOwnName: true });
     this.#options = options;

@@ -12,7 +12,7 @@ import type { Start } from "./messages.js";
 type Ref = ProcessRef<unknown, unknown>;
 
 /** A hosted workflow, which knows the others of its session. */
-export interface HostedProcess extends AnyProcess {
+export interface HostedWorkflow extends AnyProcess {
   readonly siblings: readonly AnyProcess[];
 }
 
@@ -22,7 +22,7 @@ export function startOf(
 ): { readonly ref: Ref; readonly options: SpawnOptions } {
   const { retry, heartbeat, within, ...options } = Options;
   if (Queue === undefined) {
-    const { siblings } = settings.process as HostedProcess;
+    const { siblings } = settings.workflow as HostedWorkflow;
     return { ref: Version === undefined ? (refOf(Name) as Ref) : targetOf(siblings, Name, Version), options };
   }
   const { timeout, ...others } = options;

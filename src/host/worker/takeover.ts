@@ -5,7 +5,7 @@
  */
 import type { LeasesOut, StateOut } from "../../../protocol/responses.js";
 import { died, idempotencyKey } from "../../../runs/format/attempts.js";
-import { errorOf, isProcessData } from "../../../runs/format/format.js";
+import { errorOf, isRunData } from "../../../runs/format/format.js";
 import { prefixOf } from "../../../protocol/names.js";
 import { pageMax } from "../../../protocol/paths.js";
 import { returnedIn, type JournalEntry, type StoredData } from "../../../runs/format/run.js";
@@ -76,7 +76,7 @@ export class Inheritance {
   resumed(state: StateOut): StateOut {
     const kept = this.#attempts.get(state.ID);
     this.#attempts.delete(state.ID);
-    if (kept === undefined || !isProcessData(state.Data) || "result" in state.Data) return state;
+    if (kept === undefined || !isRunData(state.Data) || "result" in state.Data) return state;
     const data: StoredData = state.Data;
     const isUnbroken = state.Attempt === 1 && (returnedIn(state.LastDetails) ?? data.interrupted) === undefined;
     // Before a step with one attempt begins, its host stores that the worker has died in it.

@@ -101,10 +101,10 @@ export class Gateway {
     let isOver = false;
     const stuck = new AbortController();
     const sending = this.#fetch(passage, url, AbortSignal.any([life.signal, stuck.signal]));
-    const answer = sending.then(async (response) => [response, Buffer.from(await response.arrayBuffer())] as const);
-    void answer.catch(() => undefined).then(() => (isOver = true));
+    const received = sending.then(async (response) => [response, Buffer.from(await response.arrayBuffer())] as const);
+    void received.catch(() => undefined).then(() => (isOver = true));
     await keeper.moveUntil(() => isOver, waitMs).finally(() => isOver || stuck.abort());
-    const [response, bytes] = await answer;
+    const [response, bytes] = await received;
     headOf(res.set("Slct-Test-Waited", String(time.now() - begunMs)), response).end(bytes);
   }
 

@@ -62,8 +62,11 @@ export class TestServer {
 
   #routes(): Router {
     const router = Router({ caseSensitive: true, strict: true });
-    const post = <Name extends keyof Bodies>(name: Name, answer: (body: Bodies[Name]) => object | Promise<object>) =>
-      router.post(`/test/${name}`, async (req: Request, res) => void res.json(await answer(await readBody(name, req))));
+    const post = <Name extends keyof Bodies>(name: Name, respond: (body: Bodies[Name]) => object | Promise<object>) =>
+      router.post(
+        `/test/${name}`,
+        async (req: Request, res) => void res.json(await respond(await readBody(name, req))),
+      );
     post("clusters", (body) => this.#addChild(body));
     post("advance", async ({ For = 0 }) => ({ Now: await this.#gateway.advance(For) }));
     post("waited", ({ RealMs }) => ({ Moves: this.#addRealTime(RealMs ?? Infinity) }));

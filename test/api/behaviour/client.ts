@@ -25,7 +25,7 @@ export interface Target {
   readonly attemptsMax: number;
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -84,7 +84,7 @@ export class Client {
   }
 
   /** A body that is a string or bytes goes out as it is. */
-  async call(method: string, path: string, body?: unknown, options: CallOptions = {}): Promise<Answer> {
+  async call(method: string, path: string, body?: unknown, options: CallOptions = {}): Promise<TestResponse> {
     const response = await fetch(this.url + path, {
       method,
       ...(body !== undefined && { body: isRaw(body) ? body : JSON.stringify(body) }),
@@ -96,23 +96,23 @@ export class Client {
     return { status: response.status, headers: response.headers, text, body: (isJson ? JSON.parse(text) : {}) as Body };
   }
 
-  get(path: string, options?: CallOptions): Promise<Answer> {
+  get(path: string, options?: CallOptions): Promise<TestResponse> {
     return this.call("GET", path, undefined, options);
   }
 
-  put(id: string, body: unknown, options?: CallOptions & { readonly query?: string }): Promise<Answer> {
+  put(id: string, body: unknown, options?: CallOptions & { readonly query?: string }): Promise<TestResponse> {
     return this.call("PUT", statePath(id) + (options?.query ?? ""), body, options);
   }
 
-  patch(id: string, body: unknown, options?: CallOptions): Promise<Answer> {
+  patch(id: string, body: unknown, options?: CallOptions): Promise<TestResponse> {
     return this.call("PATCH", statePath(id), body, options);
   }
 
-  post(path: string, body?: unknown, options?: CallOptions): Promise<Answer> {
+  post(path: string, body?: unknown, options?: CallOptions): Promise<TestResponse> {
     return this.call("POST", path, body, options);
   }
 
-  delete(path: string, body?: unknown, options?: CallOptions): Promise<Answer> {
+  delete(path: string, body?: unknown, options?: CallOptions): Promise<TestResponse> {
     return this.call("DELETE", path, body, options);
   }
 
@@ -120,11 +120,11 @@ export class Client {
     return (await this.get(statePath(id))).body;
   }
 
-  send(chan: string, data: unknown, query = ""): Promise<Answer> {
+  send(chan: string, data: unknown, query = ""): Promise<TestResponse> {
     return this.post(`${chanPath(chan)}/send${query}`, { Data: data });
   }
 
-  recv(chan: string, query = ""): Promise<Answer> {
+  recv(chan: string, query = ""): Promise<TestResponse> {
     return this.post(`${chanPath(chan)}/recv${query}`);
   }
 
@@ -132,9 +132,9 @@ export class Client {
   async take(id: string, query = "&wait=10"): Promise<Body> {
     const { status, body } = await this.get(`/state/poll?prefix=${encodeURIComponent(id)}&max=1${query}`);
     expect(status).toBe(200);
-    const [handOut] = body as readonly Body[];
-    if (handOut === undefined) throw new Error(`poll found nothing under ${id}`);
-    return handOut;
+    const [delivery] = body as readonly Body[];
+    if (delivery === undefined) throw new Error(`poll found nothing under ${id}`);
+    return delivery;
   }
 
   /** A new state that is handed out at once, its select "1" resolved by its default. */
@@ -181,8 +181,8 @@ export const ready = (id: string) => select(id, { Op: 4 });
 export const parked = (id: string) => select(id);
 
 /** An RFC 9457 document of this code. */
-export function expectProblem(answer: Answer, status: number, code: string): void {
-  expect({ status: answer.status, code: answer.body["code"] }).toEqual({ status, code });
-  expect(answer.headers.get("content-type")).toBe("application/problem+json");
-  expect(answer.body).toMatchObject({ type: `/problems/${code}`, status });
+export function expectProblem(response: TestResponse, status: number, code: string): void {
+  expect({ status: response.status, code: response.body["code"] }).toEqual({ status, code });
+  expect(response.headers.get("content-type")).toBe("application/problem+json");
+  expect(response.body).toMatchObject({ type: `/problems/${code}`, status });
 }

@@ -17,18 +17,18 @@ describe("§2 put back", () => {
     for (const inHeader of [false, true]) {
       const { id, chan, held } = await heldWithWaiting();
       const Lock = held.Lock ?? "";
-      const answer = inHeader
+      const response = inHeader
         ? await http.put(id, { Selects: [kept(chan)] }, { headers: { "Slct-Lock": Lock } })
         : await http.put(id, { Lock, Selects: [kept(chan)] });
-      expect(answer.status).toBe(200);
-      expect(answer.body).toMatchObject({ Status: "waiting" });
+      expect(response.status).toBe(200);
+      expect(response.body).toMatchObject({ Status: "waiting" });
     }
   });
 
   test("two different locks in body and header are 400", async () => {
     const { id, held } = await heldWithWaiting();
-    const answer = await http.put(id, { Lock: held.Lock }, { headers: { "Slct-Lock": "other" } });
-    expectProblem(answer, 400, "bad_request");
+    const response = await http.put(id, { Lock: held.Lock }, { headers: { "Slct-Lock": "other" } });
+    expectProblem(response, 400, "bad_request");
   });
 
   test("If-Match is the optimistic check on top", async () => {
@@ -46,21 +46,21 @@ describe("§2 put back", () => {
 
   test("a delivered result that is still there: 422 result_not_processed", async () => {
     const { id, held } = await heldWithWaiting();
-    const answer = await http.put(id, { Lock: held.Lock, Selects: held.Selects });
-    expectProblem(answer, 422, "result_not_processed");
+    const response = await http.put(id, { Lock: held.Lock, Selects: held.Selects });
+    expectProblem(response, 422, "result_not_processed");
   });
 
   test("an unresolved select that is missing: 422 select_dropped, named", async () => {
     const { id, held } = await heldWithWaiting();
-    const answer = await http.put(id, { Lock: held.Lock, Selects: [] });
-    expectProblem(answer, 422, "select_dropped");
-    expect(answer.text).toContain('"2"');
+    const response = await http.put(id, { Lock: held.Lock, Selects: [] });
+    expectProblem(response, 422, "select_dropped");
+    expect(response.text).toContain('"2"');
   });
 
   test("an unresolved select that changed: 422 select_dropped", async () => {
     const { id, held } = await heldWithWaiting();
-    const answer = await http.put(id, { Lock: held.Lock, Selects: [select("2", recv("another"))] });
-    expectProblem(answer, 422, "select_dropped");
+    const response = await http.put(id, { Lock: held.Lock, Selects: [select("2", recv("another"))] });
+    expectProblem(response, 422, "select_dropped");
   });
 
   test("an echo of what was handed out is unchanged, in every form of a case", async () => {
@@ -80,8 +80,8 @@ describe("§2 put back", () => {
     ];
     const held = await http.held(id, { Selects: [ready("1"), { ID: "2", Cases }] });
     const echo = held.Selects?.filter((one) => one.ID === "2");
-    const answer = await http.put(id, { Lock: held.Lock, Selects: echo });
-    expect(answer.body).toMatchObject({ Status: "waiting" });
+    const response = await http.put(id, { Lock: held.Lock, Selects: echo });
+    expect(response.body).toMatchObject({ Status: "waiting" });
     expect((await http.state(id)).Selects).toEqual(echo);
   });
 
@@ -89,8 +89,8 @@ describe("§2 put back", () => {
     const id = unique("again");
     const two = { ID: "2", Cases: [{ Op: "time", After: "1h" }] };
     const held = await http.held(id, { Selects: [ready("1"), two] });
-    const answer = await http.put(id, { Lock: held.Lock, Selects: [two] });
-    expect(answer.status).toBe(200);
+    const response = await http.put(id, { Lock: held.Lock, Selects: [two] });
+    expect(response.status).toBe(200);
     expect((await http.state(id)).Selects).toEqual(held.Selects?.filter((one) => one.ID === "2"));
   });
 
@@ -103,10 +103,10 @@ describe("§2 put back", () => {
   test("Cancel of a select that resolved meanwhile: 409 already_resolved with the result, nothing applied", async () => {
     const { id, chan, held } = await heldWithWaiting();
     await http.post(`${chanPath(chan)}/send`, '{"Data":1.50}');
-    const answer = await http.put(id, { Lock: held.Lock, Cancel: ["2"], Data: "new" });
-    expectProblem(answer, 409, "already_resolved");
-    expect(answer.body.Result).toMatchObject({ Select: "2", Op: 1, Ok: true });
-    expect(answer.text).toContain('"Data":1.50');
+    const response = await http.put(id, { Lock: held.Lock, Cancel: ["2"], Data: "new" });
+    expectProblem(response, 409, "already_resolved");
+    expect(response.body.Result).toMatchObject({ Select: "2", Op: 1, Ok: true });
+    expect(response.text).toContain('"Data":1.50');
     expect(await http.state(id)).not.toHaveProperty("Data");
   });
 
@@ -114,16 +114,16 @@ describe("§2 put back", () => {
     for (const listed of [true, false]) {
       const { id, chan, held } = await heldWithWaiting();
       await http.send(chan, "late");
-      const answer = await http.put(id, { Lock: held.Lock, Selects: listed ? [kept(chan)] : [] });
-      expect(answer.body).toMatchObject({ Status: "pending" });
+      const response = await http.put(id, { Lock: held.Lock, Selects: listed ? [kept(chan)] : [] });
+      expect(response.body).toMatchObject({ Status: "pending" });
       expect((await http.state(id)).Results).toMatchObject([{ Select: "2", Data: "late" }]);
     }
   });
 
   test("the ID of a processed select may be reused in the same request", async () => {
     const { id, chan, held } = await heldWithWaiting();
-    const answer = await http.put(id, { Lock: held.Lock, Selects: [parked("1"), kept(chan)] });
-    expect(answer.body).toMatchObject({ Status: "waiting" });
+    const response = await http.put(id, { Lock: held.Lock, Selects: [parked("1"), kept(chan)] });
+    expect(response.body).toMatchObject({ Status: "waiting" });
     expect((await http.state(id)).Selects).toHaveLength(2);
   });
 
@@ -137,8 +137,8 @@ describe("§2 put back", () => {
   test("reusing the ID of a select that resolved after hand-out: 400", async () => {
     const { id, chan, held } = await heldWithWaiting();
     await http.send(chan, "late");
-    const answer = await http.put(id, { Lock: held.Lock, Selects: [select("2", recv("another"))] });
-    expectProblem(answer, 400, "bad_request");
+    const response = await http.put(id, { Lock: held.Lock, Selects: [select("2", recv("another"))] });
+    expectProblem(response, 400, "bad_request");
   });
 
   test("a wrong lock is stale, none is missing for PATCH, DELETE and lock routes; nothing is applied", async () => {
@@ -146,13 +146,13 @@ describe("§2 put back", () => {
     const stale = await http.put(id, { Lock: "wrong", Cancel: ["2"] });
     expectProblem(stale, 409, "lock_error");
     expect(stale.body).toMatchObject({ reason: "stale", Version: held.Version, LockUntil: held.LockUntil });
-    for (const answer of [
+    for (const response of [
       await http.patch(id, { Data: 1 }),
       await http.delete(statePath(id)),
       await http.delete(`${statePath(id)}/lock`),
     ]) {
-      expectProblem(answer, 409, "lock_error");
-      expect(answer.body.reason).toBe("missing");
+      expectProblem(response, 409, "lock_error");
+      expect(response.body.reason).toBe("missing");
     }
     expect(await http.state(id)).toMatchObject({ Status: "running", Version: held.Version });
   });
@@ -162,9 +162,9 @@ describe("§2 put back", () => {
     await http.put(id, { Selects: [ready("1")] });
     const held = await http.take(id, "&lease=1");
     await http.get(`${statePath(id)}?wait=10&until=pending`);
-    const answer = await http.put(id, { Lock: held.Lock });
-    expectProblem(answer, 409, "lock_error");
-    expect(answer.body).toMatchObject({ reason: "expired", Version: 3, LockUntil: null });
+    const response = await http.put(id, { Lock: held.Lock });
+    expectProblem(response, 409, "lock_error");
+    expect(response.body).toMatchObject({ reason: "expired", Version: 3, LockUntil: null });
   });
 
   test("a put-back on a missing state: 404", async () => {
@@ -199,8 +199,8 @@ describe("§2 PATCH", () => {
   test("processed selects go, unresolved ones stay, members left out stay", async () => {
     const [id, chan] = [unique("patch"), unique("chan")];
     const held = await http.held(id, { Data: 1, Vars: { v: 1 }, Selects: [ready("1"), select("2", recv(chan))] });
-    const answer = await http.patch(id, { Lock: held.Lock, Data: 2, Add: [parked("3")] });
-    expect(answer.body).toMatchObject({ Status: "waiting" });
+    const response = await http.patch(id, { Lock: held.Lock, Data: 2, Add: [parked("3")] });
+    expect(response.body).toMatchObject({ Status: "waiting" });
     const state = await http.state(id);
     expect(state).toMatchObject({ Data: 2, Vars: { v: 1 }, Selects: [{ ID: "2" }, { ID: "3" }] });
   });

@@ -13,8 +13,8 @@ const poll = async (prefix: string, query = "") =>
 
 describe("§3 poll", () => {
   test("200 and [] when nothing is pending and wait is left out", async () => {
-    const answer = await http.get(`/state/poll?prefix=${unique("none")}`);
-    expect([answer.status, answer.text]).toEqual([200, "[]"]);
+    const response = await http.get(`/state/poll?prefix=${unique("none")}`);
+    expect([response.status, response.text]).toEqual([200, "[]"]);
   });
 
   test("a wait that ends answers []", async () => {
@@ -158,9 +158,9 @@ describe("§3 lock", () => {
     const id = unique("old");
     const held = await http.held(id);
     await http.put(id, { Lock: held.Lock, Selects: [parked("2")] });
-    const answer = await http.post(`${statePath(id)}/lock`, { Lock: held.Lock });
-    expectProblem(answer, 409, "lock_error");
-    expect(answer.body.reason).toBe("stale");
+    const response = await http.post(`${statePath(id)}/lock`, { Lock: held.Lock });
+    expectProblem(response, 409, "lock_error");
+    expect(response.body.reason).toBe("stale");
   });
 });
 
@@ -265,8 +265,8 @@ describe("§3 pause and resume", () => {
     const id = unique("paused");
     const held = await http.held(id);
     await http.call("PUT", `${statePath(id)}/pause`);
-    const answer = await http.put(id, { Lock: held.Lock, Selects: [ready("2")] });
-    expect(answer.body).toMatchObject({ Status: "paused" });
+    const response = await http.put(id, { Lock: held.Lock, Selects: [ready("2")] });
+    expect(response.body).toMatchObject({ Status: "paused" });
   });
 
   test("a state has its own AttemptsMax, which stays until it is changed", async () => {

@@ -28,9 +28,9 @@ describe("§3 GET", () => {
   test("a wait that ends answers 200 with the current state", async () => {
     const id = unique("quiet");
     await http.put(id, { Selects: [parked("1")] });
-    const answer = await http.get(`${statePath(id)}?wait=0.05&until=done`);
-    expect(answer.status).toBe(200);
-    expect(answer.body).toMatchObject({ Status: "waiting" });
+    const response = await http.get(`${statePath(id)}?wait=0.05&until=done`);
+    expect(response.status).toBe(200);
+    expect(response.body).toMatchObject({ Status: "waiting" });
   });
 
   test("a deletion ends the wait with 404", async () => {
@@ -48,8 +48,8 @@ describe("§3 GET", () => {
   test("If-None-Match with the current version is 304", async () => {
     const id = unique("etag");
     await http.put(id, { Selects: [parked("1")] });
-    const answer = await http.get(statePath(id), { headers: { "If-None-Match": '"1"' } });
-    expect([answer.status, answer.text, answer.headers.get("etag")]).toEqual([304, "", '"1"']);
+    const response = await http.get(statePath(id), { headers: { "If-None-Match": '"1"' } });
+    expect([response.status, response.text, response.headers.get("etag")]).toEqual([304, "", '"1"']);
     expect((await http.get(statePath(id), { headers: { "If-None-Match": '"0"' } })).status).toBe(200);
     expect((await http.get(statePath(id), { headers: { "If-None-Match": "*" } })).status).toBe(304);
   });
@@ -68,14 +68,14 @@ describe("§6 a HEAD changes nothing", () => {
   test("on poll it is refused and takes no state", async () => {
     const id = unique("head");
     await http.put(id, { Selects: [ready("1")] });
-    const answer = await http.call("HEAD", `/state/poll?prefix=${id}`);
-    expect([answer.status, answer.headers.get("allow")]).toEqual([405, "GET"]);
+    const response = await http.call("HEAD", `/state/poll?prefix=${id}`);
+    expect([response.status, response.headers.get("allow")]).toEqual([405, "GET"]);
     expect(await http.state(id)).toMatchObject({ Status: "pending", Version: 1 });
   });
 
   test("on the event feed it ends, whatever is accepted", async () => {
-    const answer = await http.call("HEAD", "/events", undefined, { headers: { Accept: "text/event-stream" } });
-    expect([answer.status, answer.text]).toEqual([200, ""]);
+    const response = await http.call("HEAD", "/events", undefined, { headers: { Accept: "text/event-stream" } });
+    expect([response.status, response.text]).toEqual([200, ""]);
   });
 });
 
@@ -146,15 +146,17 @@ describe("names", () => {
 
   test("what has no effect is in Slct-Warning", async () => {
     const body = { Data: 1, Note: 1, "Größe, \r\n": 1 };
-    const answer = await http.put(unique("noted"), body, { query: "?pretty=1" });
-    expect(answer.status).toBe(201);
-    expect(answer.headers.get("slct-warning")).toBe("ignored pretty, ignored Note, ignored Gr%C3%B6%C3%9Fe,%20%0D%0A");
+    const response = await http.put(unique("noted"), body, { query: "?pretty=1" });
+    expect(response.status).toBe(201);
+    expect(response.headers.get("slct-warning")).toBe(
+      "ignored pretty, ignored Note, ignored Gr%C3%B6%C3%9Fe,%20%0D%0A",
+    );
   });
 
   test("a slash that is not encoded is 404 with the right path", async () => {
-    const answer = await http.get("/state/order/17");
-    expectProblem(answer, 404, "not_found");
-    expect(answer.body.detail).toContain("/state/order%2F17");
+    const response = await http.get("/state/order/17");
+    expectProblem(response, 404, "not_found");
+    expect(response.body.detail).toContain("/state/order%2F17");
   });
 
   test.each([".", ".."])("%s is no channel, because clients remove it from a URL", async (chan) => {

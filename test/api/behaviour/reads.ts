@@ -6,20 +6,20 @@ import { errorCodes } from "../../../protocol/errors.js";
 import { badBodies, stateIds } from "../rows/bad-requests.js";
 import { chanPath, expectProblem, http, parked, statePath, unique } from "./client.js";
 
-const indexOf = (answer: { headers: Headers }) => Number(answer.headers.get("slct-index"));
+const indexOf = (response: { headers: Headers }) => Number(response.headers.get("slct-index"));
 
 describe("§6 freshness", () => {
   test("every answer carries Slct-Index, errors too", async () => {
     const [node, id] = [http.atOneNode(), unique("index")];
     const put = await node.put(id, { Selects: [parked("1")] });
-    const answers = [put, await node.get(statePath(id)), await node.get("/state/none"), await node.get("/cluster")];
-    for (const answer of [
-      ...answers,
+    const responses = [put, await node.get(statePath(id)), await node.get("/state/none"), await node.get("/cluster")];
+    for (const response of [
+      ...responses,
       await node.get("/healthz"),
       await node.get("/nowhere"),
       await node.put(id, "{"),
     ]) {
-      expect(indexOf(answer)).toBeGreaterThanOrEqual(indexOf(put));
+      expect(indexOf(response)).toBeGreaterThanOrEqual(indexOf(put));
     }
   });
 
@@ -176,11 +176,11 @@ describe("§8 limits", () => {
   });
 
   test.each(stateIds)("state ID: %s", async (_name, id, status) => {
-    const answer = await http.put(id, { Selects: [parked("1")] });
-    if (status === 400) expectProblem(answer, 400, "bad_id");
+    const response = await http.put(id, { Selects: [parked("1")] });
+    if (status === 400) expectProblem(response, 400, "bad_id");
     else {
-      expect(answer.status).toBe(201);
-      expect(answer.body.ID).toBe(id);
+      expect(response.status).toBe(201);
+      expect(response.body.ID).toBe(id);
     }
     await http.delete(`${statePath(id)}?force=true`);
   });
@@ -197,10 +197,10 @@ describe("§8 limits", () => {
   });
 
   test("every error is a problem document with a code of the list", async () => {
-    const answers = [await http.get("/nowhere"), await http.put(unique("x"), "{"), await http.recv(unique("x"))];
-    for (const answer of answers) {
-      expect(errorCodes).toContain(answer.body.code);
-      expect(answer.headers.get("content-type")).toBe("application/problem+json");
+    const responses = [await http.get("/nowhere"), await http.put(unique("x"), "{"), await http.recv(unique("x"))];
+    for (const response of responses) {
+      expect(errorCodes).toContain(response.body.code);
+      expect(response.headers.get("content-type")).toBe("application/problem+json");
     }
   });
 });

@@ -35,8 +35,8 @@ describe("§2 in the same entry", () => {
       { ID: born, Data: 1, Selects: [ready("1")] },
       { ID: there, Selects: [] },
     ];
-    const answer = await http.put(id, { Spawn });
-    expect(answer.body.Spawned).toEqual([
+    const response = await http.put(id, { Spawn });
+    expect(response.body.Spawned).toEqual([
       { ID: born, Status: "pending", Version: 1 },
       { ID: there, Code: "exists" },
     ]);
@@ -149,15 +149,15 @@ describe("§2 in the same entry", () => {
   });
 
   test("?wait that ends gives the ordinary answer", async () => {
-    const answer = await http.put(unique("quiet"), { Selects: [parked("1")] }, { query: "?wait=0.05" });
-    expect(answer.status).toBe(201);
-    expect(answer.body).toMatchObject({ Status: "waiting", Version: 1 });
-    expect(answer.body).not.toHaveProperty("Lock");
+    const response = await http.put(unique("quiet"), { Selects: [parked("1")] }, { query: "?wait=0.05" });
+    expect(response.status).toBe(201);
+    expect(response.body).toMatchObject({ Status: "waiting", Version: 1 });
+    expect(response.body).not.toHaveProperty("Lock");
   });
 
   test("?wait is ignored for a state with a callback", async () => {
     const body = { Selects: [ready("1")], Callback: { Type: 1, URI: "http://127.0.0.1:9/" } };
-    const answer = await http.put(unique("called"), body, { query: "?wait=10" });
-    expect(answer.body).not.toHaveProperty("Results");
+    const response = await http.put(unique("called"), body, { query: "?wait=10" });
+    expect(response.body).not.toHaveProperty("Results");
   });
 });

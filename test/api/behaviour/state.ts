@@ -105,8 +105,8 @@ describe("§1 select and case", () => {
 
   test("Data on a receive is 400, even null", async () => {
     for (const Data of ["x", null]) {
-      const answer = await http.put(unique("swapped"), { Selects: [select("1", { Op: 1, Chan: "c", Data })] });
-      expectProblem(answer, 400, "bad_request");
+      const response = await http.put(unique("swapped"), { Selects: [select("1", { Op: 1, Chan: "c", Data })] });
+      expectProblem(response, 400, "bad_request");
     }
   });
 
@@ -201,10 +201,10 @@ describe("§1 result", () => {
 
 describe("§2 create", () => {
   test("201 with the new status and version; selects may resolve at once", async () => {
-    const answer = await http.put(unique("new"), { Selects: [ready("1")], Data: 1 });
-    expect(answer.status).toBe(201);
-    expect(answer.body).toMatchObject({ Status: "pending", Version: 1 });
-    expect(answer.headers.get("etag")).toBe('"1"');
+    const response = await http.put(unique("new"), { Selects: [ready("1")], Data: 1 });
+    expect(response.status).toBe(201);
+    expect(response.body).toMatchObject({ Status: "pending", Version: 1 });
+    expect(response.headers.get("etag")).toBe('"1"');
   });
 
   test("a second create is a lock error, reason exists", async () => {

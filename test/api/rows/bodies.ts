@@ -16,9 +16,9 @@ export const bodyRows: readonly Row[] = [
     name: "H1 a Content-Length above the limit: 413 before reading",
     run: async (service) => {
       const length = service.limits.bodyBytesMax + 1;
-      const answer = await raw(service, put("h1", `${json}Content-Length: ${length}\r\n\r\n`));
-      expectRefusal(answer, 413, "too_large");
-      expect(answer.head).toContain("Connection: close");
+      const response = await raw(service, put("h1", `${json}Content-Length: ${length}\r\n\r\n`));
+      expectRefusal(response, 413, "too_large");
+      expect(response.head).toContain("Connection: close");
     },
   },
   {
@@ -26,9 +26,9 @@ export const bodyRows: readonly Row[] = [
     run: async (service) => {
       const chunk = `1000\r\n${"x".repeat(0x1000)}\r\n`;
       const chunks = chunk.repeat(2 + service.limits.bodyBytesMax / 0x1000);
-      const answer = await raw(service, put("h2", `${json}Transfer-Encoding: chunked\r\n\r\n${chunks}`));
-      expectRefusal(answer, 413, "too_large");
-      expect(answer.head).toContain("Connection: close");
+      const response = await raw(service, put("h2", `${json}Transfer-Encoding: chunked\r\n\r\n${chunks}`));
+      expectRefusal(response, 413, "too_large");
+      expect(response.head).toContain("Connection: close");
     },
   },
   {
@@ -40,8 +40,8 @@ export const bodyRows: readonly Row[] = [
   {
     name: "H3 a long-poll is not a slow request",
     run: async ({ http }) => {
-      const answer = await http.get(`/state/poll?prefix=${unique("none")}&wait=0.8`);
-      expect([answer.status, answer.text]).toEqual([200, "[]"]);
+      const response = await http.get(`/state/poll?prefix=${unique("none")}&wait=0.8`);
+      expect([response.status, response.text]).toEqual([200, "[]"]);
     },
   },
   ...rowsOf(
@@ -54,8 +54,8 @@ export const bodyRows: readonly Row[] = [
       ["a longer name", "Content-Type: application/jsonp\r\n"],
     ],
     async (service, _name, type) => {
-      const answer = await raw(service, put("h10", `${type}Content-Length: 2\r\n${last}{}`));
-      expectRefusal(answer, 415, "unsupported_media_type");
+      const response = await raw(service, put("h10", `${type}Content-Length: 2\r\n${last}{}`));
+      expectRefusal(response, 415, "unsupported_media_type");
     },
   ),
   ...rowsOf(
@@ -71,9 +71,9 @@ export const bodyRows: readonly Row[] = [
     async (service, encoding) => {
       const body = gzipSync("{}").toString("latin1");
       const headers = `${json}Content-Encoding: ${encoding}\r\nContent-Length: ${body.length}\r\n`;
-      const answer = await raw(service, put("h11", `${headers}${last}${body}`));
-      expectRefusal(answer, 415, "unsupported_media_type");
-      expect(answer.head).toContain("\r\nAccept-Encoding: identity");
+      const response = await raw(service, put("h11", `${headers}${last}${body}`));
+      expectRefusal(response, 415, "unsupported_media_type");
+      expect(response.head).toContain("\r\nAccept-Encoding: identity");
     },
   ),
   {
@@ -98,15 +98,15 @@ export const bodyRows: readonly Row[] = [
   {
     name: "H12 another expectation: 417",
     run: async (service) => {
-      const answer = await raw(service, `GET /healthz HTTP/1.1\r\n${host}Expect: magic\r\n${last}`);
-      expectRefusal(answer, 417, "bad_request");
+      const response = await raw(service, `GET /healthz HTTP/1.1\r\n${host}Expect: magic\r\n${last}`);
+      expectRefusal(response, 417, "bad_request");
     },
   },
   {
     name: "a body above the soft limit is counted",
     run: async ({ http, limits }) => {
-      const answer = await http.put(unique("soft"), { Data: "x".repeat(limits.bodyBytesSoft) });
-      expect([answer.status, answer.headers.get("slct-warning")]).toEqual([201, "soft-limit"]);
+      const response = await http.put(unique("soft"), { Data: "x".repeat(limits.bodyBytesSoft) });
+      expect([response.status, response.headers.get("slct-warning")]).toEqual([201, "soft-limit"]);
       expect((await http.get("/metrics")).text).toMatch(/^slct_http_soft_limit_total [1-9]/m);
     },
   },

@@ -31,9 +31,9 @@ export const connectionRows: readonly Row[] = [
   {
     name: "H14 an idle connection is closed",
     run: async (service) => {
-      const answer = await raw(service, `GET /healthz HTTP/1.1\r\n${host}\r\n`);
-      expect(answer.status).toBe(200);
-      expect(answer.head).toContain("Keep-Alive: timeout=");
+      const response = await raw(service, `GET /healthz HTTP/1.1\r\n${host}\r\n`);
+      expect(response.status).toBe(200);
+      expect(response.head).toContain("Keep-Alive: timeout=");
     },
   },
   {
@@ -59,8 +59,8 @@ export const connectionRows: readonly Row[] = [
     run: async ({ http }) => {
       const headers = { Origin: "http://evil.example", "Access-Control-Request-Method": "PUT" };
       for (const method of ["GET", "HEAD", "OPTIONS"]) {
-        const answer = await http.call(method, "/state", undefined, { headers });
-        expect([...answer.headers.keys()].filter((name) => name.startsWith("access-control"))).toEqual([]);
+        const response = await http.call(method, "/state", undefined, { headers });
+        expect([...response.headers.keys()].filter((name) => name.startsWith("access-control"))).toEqual([]);
       }
       expect((await http.call("OPTIONS", "/state")).status).toBe(405);
     },
@@ -69,9 +69,9 @@ export const connectionRows: readonly Row[] = [
     name: "H16 an ID cannot inject a header; answers are neither sniffed nor stored",
     run: async (service) => {
       const { http } = service;
-      const answer = await raw(service, `GET /state/a%0d%0aX-Injected:%201 HTTP/1.1\r\n${host}${last}`);
-      expectRefusal(answer, 400, "bad_id");
-      expect(answer.head).not.toContain("\r\nX-Injected");
+      const response = await raw(service, `GET /state/a%0d%0aX-Injected:%201 HTTP/1.1\r\n${host}${last}`);
+      expectRefusal(response, 400, "bad_id");
+      expect(response.head).not.toContain("\r\nX-Injected");
       for (const { headers } of [await http.get("/state"), await http.get("/nowhere"), await http.get("/metrics")]) {
         expect(headers.get("x-content-type-options")).toBe("nosniff");
         expect(headers.get("cache-control")).toBe("no-store");
@@ -83,8 +83,8 @@ export const connectionRows: readonly Row[] = [
     name: "garbage behind a request that waits ends the connection and the wait, without an answer",
     run: async (service) => {
       const poll = `GET /state/poll?wait=60&prefix=${unique("g")} HTTP/1.1\r\n${host}\r\n`;
-      const answer = await raw(service, `${poll}\u0001\u0002`);
-      expect(answer.text).toBe("");
+      const response = await raw(service, `${poll}\u0001\u0002`);
+      expect(response.text).toBe("");
       while ((await service.waitCount()) > 0) continue;
     },
   },

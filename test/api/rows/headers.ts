@@ -11,14 +11,14 @@ export const headerRows: readonly Row[] = [
     run: async (service) => {
       const slow = Array.from({ length: 50 }, () => raw(service, `GET /healthz HTTP/1.1\r\n${host}X-`));
       expect((await service.http.get("/healthz")).status).toBe(200);
-      for (const answer of await Promise.all(slow)) expect([0, 408]).toContain(answer.status);
+      for (const response of await Promise.all(slow)) expect([0, 408]).toContain(response.status);
     },
   },
   {
     name: "H5 headers of 20 KB: 431",
     run: async (service) => {
-      const answer = await raw(service, `GET /healthz HTTP/1.1\r\n${host}X: ${"x".repeat(20_000)}\r\n\r\n`);
-      expectRefusal(answer, 431, "too_large");
+      const response = await raw(service, `GET /healthz HTTP/1.1\r\n${host}X: ${"x".repeat(20_000)}\r\n\r\n`);
+      expectRefusal(response, 431, "too_large");
     },
   },
   {
@@ -41,8 +41,8 @@ export const headerRows: readonly Row[] = [
       ["space before the colon", "X : a\r\n"],
     ],
     async (service, _name, headers) => {
-      const answer = await raw(service, `PUT /state/h7 HTTP/1.1\r\n${host}${headers}\r\n{}`);
-      expectRefusal(answer, 400, "bad_request");
+      const response = await raw(service, `PUT /state/h7 HTTP/1.1\r\n${host}${headers}\r\n{}`);
+      expectRefusal(response, 400, "bad_request");
     },
   ),
   {
@@ -81,10 +81,10 @@ export const headerRows: readonly Row[] = [
     name: "304 has neither a length nor a body",
     run: async (service) => {
       await service.http.put("h304", { Data: 1 });
-      const answer = await raw(service, `GET /state/h304 HTTP/1.1\r\n${host}If-None-Match: *\r\n${last}`);
-      expect([answer.status, answer.body]).toEqual([304, ""]);
-      expect(answer.head).not.toMatch(/^(content|transfer)-/im);
-      expect(answer.head).toMatch(/^ETag: "\d+"\r?$/m);
+      const response = await raw(service, `GET /state/h304 HTTP/1.1\r\n${host}If-None-Match: *\r\n${last}`);
+      expect([response.status, response.body]).toEqual([304, ""]);
+      expect(response.head).not.toMatch(/^(content|transfer)-/im);
+      expect(response.head).toMatch(/^ETag: "\d+"\r?$/m);
     },
   },
   ...rowsOf(

@@ -50,9 +50,9 @@ export const pathRows: readonly Row[] = [
     run: async (service) => {
       const stem = unique("p9");
       const put = `PUT /state/${stem}%252e HTTP/1.1\r\n${host}${json}Content-Length: 2\r\n${last}{}`;
-      const answer = await raw(service, put);
-      expect(answer.status).toBe(201);
-      expect((JSON.parse(answer.body) as { ID: string }).ID).toBe(`${stem}%2e`);
+      const response = await raw(service, put);
+      expect(response.status).toBe(201);
+      expect((JSON.parse(response.body) as { ID: string }).ID).toBe(`${stem}%2e`);
     },
   },
   {

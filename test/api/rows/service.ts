@@ -4,7 +4,7 @@
  */
 import type { ApiLimits } from "../../../api/rules.js";
 import type { Client } from "../behaviour/client.js";
-import { exchangeRaw, type RawAnswer } from "../raw-http.js";
+import { exchangeRaw, type RawResponse } from "../raw-http.js";
 
 export interface Service {
   readonly port: number;
@@ -31,7 +31,7 @@ export function rowsOf<Rest extends readonly unknown[]>(
   return items.map(([item, ...rest]) => ({ name: name(item), run: (service) => run(service, item, ...rest) }));
 }
 
-export const raw = ({ port }: Service, request: string | readonly string[]): Promise<RawAnswer> =>
+export const raw = ({ port }: Service, request: string | readonly string[]): Promise<RawResponse> =>
   exchangeRaw(port, request);
 
 export const host = "Host: x\r\n";

@@ -43,9 +43,13 @@ async function ask(who: string | undefined, method: string, path: string, body?:
     ...(who !== undefined && { authorization: `Bearer ${who}` }),
     ...(body && { "content-type": "application/json" }),
   };
-  const answer = await fetch(`${server.url}${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) });
-  void answer.body?.cancel();
-  return answer;
+  const response = await fetch(`${server.url}${path}`, {
+    method,
+    headers,
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  void response.body?.cancel();
+  return response;
 }
 
 /** Whether the token was enough. Other errors do not matter here. */

@@ -3,7 +3,7 @@ import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
 import { startLocalServer } from "../local-server.js";
 
-interface Answer {
+interface TestResponse {
   readonly Status: number;
   readonly Index: number;
   readonly Body: Record<string, unknown>;
@@ -20,7 +20,7 @@ async function ask(url: string, Requests: readonly object[] | string, given = {}
   const init = { method: "POST", body, headers: { "content-type": "application/json", ...given } };
   const response = await fetch(`${url}/batch`, init);
   const text = await response.text();
-  const { Answers = [], code } = JSON.parse(text) as { Answers?: Answer[]; code?: string };
+  const { Answers = [], code } = JSON.parse(text) as { Answers?: TestResponse[]; code?: string };
   return {
     text,
     code,

@@ -5,8 +5,8 @@ import { Ajv } from "ajv";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import type { AnswerName, Answers } from "../../../api/schemas/contract.js";
-import { answerSchemas } from "../../../api/openapi/response-schemas.js";
+import type { ResponseName, Responses } from "../../../api/schemas/contract.js";
+import { responseSchemas } from "../../../api/openapi/response-schemas.js";
 import { Client, ready, recv, select, send, statePath } from "../behaviour/client.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
 
@@ -15,10 +15,10 @@ let server: LocalServer;
 let tokens: TokenList;
 const http = new Client(() => ({ url: server.url, attemptsMax: 3 }));
 
-async function read<Name extends AnswerName>(name: Name, path: string): Promise<Answers[Name]> {
+async function read<Name extends ResponseName>(name: Name, path: string): Promise<Responses[Name]> {
   const { body, text } = await http.get(path, { headers: { authorization: "Bearer shop" } });
-  expect(ajv.validate(answerSchemas[name], body), text).toBe(true);
-  return body as Answers[Name];
+  expect(ajv.validate(responseSchemas[name], body), text).toBe(true);
+  return body as Responses[Name];
 }
 const why = (id: string) => read("Why", `${statePath(id)}/why`);
 const findings = async (query = "") => (await read("Findings", `/findings${query}`)).Findings;
@@ -126,7 +126,7 @@ describe("inspection", () => {
     for (const id of ["up-1", "up-2"]) await start(id, send("box", 1));
     const found: string[] = [];
     for (let cursor: string | null = ""; cursor !== null;) {
-      const page: Answers["Findings"] = await read("Findings", `/findings?older=0&limit=1&cursor=${cursor}`);
+      const page: Responses["Findings"] = await read("Findings", `/findings?older=0&limit=1&cursor=${cursor}`);
       found.push(...page.Findings.map(({ Kind, Members }) => `${Kind} ${Members.join()}`));
       cursor = page.Cursor;
     }
@@ -192,7 +192,7 @@ describe("inspection", () => {
       Admin: false,
     });
     expect(await why("shop/a")).toMatchObject({ Complete: false, Waits: [{ Partners: [{ Kind: "hidden" }] }] });
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       why("shop/a"),
       why("shop/c"),
       findings("?prefix=shop/&older=0"),
@@ -203,6 +203,6 @@ describe("inspection", () => {
       read("Groups", "/waits?prefix=shop/"),
       read("Timers", "/timers?prefix=shop/"),
     ]);
-    expect(JSON.stringify(answers)).not.toContain("secret");
+    expect(JSON.stringify(responses)).not.toContain("secret");
   });
 });

@@ -171,8 +171,8 @@ describe("a request that is repeated with its Request-Id takes effect once", () 
   test("tell with Start, whether it has started the run or found it", async () => {
     const tell = async (requestId: string, more = {}) => {
       const body = { Inbox: "approve", Data: requestId, Start: { Input: { total: 30 } }, ...more };
-      const answer = await change(`POST ${run("order/1")}/tell`, body, { headers: { "request-id": requestId } });
-      return answer.body.code ?? (answer.body as { Created?: boolean }).Created;
+      const response = await change(`POST ${run("order/1")}/tell`, body, { headers: { "request-id": requestId } });
+      return response.body.code ?? (response.body as { Created?: boolean }).Created;
     };
     const restart = { IfEnded: "restart" };
     expect([await tell("a"), await tell("a", restart), await tell("b")]).toEqual([true, true, "ended"]);
@@ -209,10 +209,10 @@ describe("a wait", () => {
     await start(1);
     const { Version } = await read("order/1");
     const waited = async (query: string, meanwhile?: () => Promise<unknown>) => {
-      const answer = ask(`GET ${run("order/1")}?wait=30&${query}`);
+      const response = ask(`GET ${run("order/1")}?wait=30&${query}`);
       await cluster.untilQuiescent();
       await meanwhile?.();
-      return (await answer).body.Status;
+      return (await response).body.Status;
     };
     expect([await waited(""), await waited("until=waiting")]).toEqual(["waiting", "waiting"]);
     expect(await waited("until=ended", () => cluster.advance("31s"))).toBe("waiting");
@@ -405,11 +405,11 @@ test("an ID and an inbox that are too long together are refused in these words",
   onTestFinished(() => server.close());
   for (const Start of [{}, undefined]) {
     const body = JSON.stringify({ Inbox: "i".repeat(48), Start });
-    const answer = await fetch(server.url + path, {
+    const response = await fetch(server.url + path, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body,
     });
-    expect(await answer.text()).toMatch(/and the name of its inbox .* are 18 bytes too long together/);
+    expect(await response.text()).toMatch(/and the name of its inbox .* are 18 bytes too long together/);
   }
 });

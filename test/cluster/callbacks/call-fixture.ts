@@ -4,7 +4,7 @@
 import { Caller, type CallerOptions, type CallResult } from "../../../cluster/callbacks/call.js";
 import { parseAllow } from "../../../cluster/callbacks/guard.js";
 import { onCleanUp } from "../cleanup.js";
-import { receive, type Answerer } from "./receiver.js";
+import { receive, type Responder } from "./receiver.js";
 
 export function createCaller(options: Partial<CallerOptions> = {}): Caller {
   const caller = new Caller({
@@ -24,7 +24,7 @@ const never = new AbortController().signal;
 export const call = (caller: Caller, uri: string, signal: AbortSignal = never): Promise<CallResult> =>
   caller.call({ uri, headers: { "webhook-id": "a:1" }, body: Buffer.from('{"ID":"a"}'), signal });
 
-export async function answered(answer: Answerer, options: Partial<CallerOptions> = {}): Promise<CallResult> {
-  const receiver = await receive(answer);
+export async function responded(response: Responder, options: Partial<CallerOptions> = {}): Promise<CallResult> {
+  const receiver = await receive(response);
   return call(createCaller(options), receiver.url);
 }

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo, type Socket } from "node:net";
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, it } from "vitest";
 import type { CallResult } from "../../../cluster/callbacks/call.js";
-import { answered, call, createCaller } from "./call-fixture.js";
+import { responded, call, createCaller } from "./call-fixture.js";
 import { cleanUp, onCleanUp } from "../cleanup.js";
 import { receive } from "./receiver.js";
 
@@ -79,7 +79,7 @@ describe("one call", () => {
 
   it("decompresses nothing", async () => {
     const bomb = gzipSync(Buffer.alloc(64 * 1024 * 1024));
-    const result = await answered((_, response) => response.writeHead(200, { "content-encoding": "gzip" }).end(bomb), {
+    const result = await responded((_, response) => response.writeHead(200, { "content-encoding": "gzip" }).end(bomb), {
       responseBytesMax: 1024 * 1024,
     });
     expect(result).toEqual({ kind: "failed", error: "the answer is compressed", unreachable: false });
@@ -87,7 +87,7 @@ describe("one call", () => {
 
   it("accepts an answer up to the limit, with or without a length", async () => {
     const send = (bytes: number, announced: boolean) =>
-      answered((_, response) => {
+      responded((_, response) => {
         if (announced) response.setHeader("content-length", bytes);
         response.write("1");
         response.end(Buffer.alloc(bytes - 1, "1"));
@@ -101,7 +101,7 @@ describe("one call", () => {
 
   it("stops an endless answer", async () => {
     let closed: Promise<unknown> | undefined;
-    const result = await answered((_, response, socket) => {
+    const result = await responded((_, response, socket) => {
       closed = once(socket, "close");
       const more = () => {
         if (!socket.destroyed) response.write(Buffer.alloc(100), () => setImmediate(more));
@@ -113,7 +113,7 @@ describe("one call", () => {
   });
 
   it("stops a slow answer at the deadline", async () => {
-    const result = await answered(
+    const result = await responded(
       (_, response, socket) => {
         const drip = setInterval(() => response.write("1"), 5);
         socket.on("close", () => clearInterval(drip));
@@ -124,12 +124,12 @@ describe("one call", () => {
   });
 
   it("gives up on an answer that stops halfway", async () => {
-    const result = await answered((_, response) => response.write("{"), { idleMs: 30 });
+    const result = await responded((_, response) => response.write("{"), { idleMs: 30 });
     expect(result).toEqual({ kind: "failed", error: "the answer stopped halfway", unreachable: false });
   });
 
   it("gives up on a call without an answer", async () => {
-    const result = await answered(() => undefined, { timeoutMs: 50 });
+    const result = await responded(() => undefined, { timeoutMs: 50 });
     expect(result).toEqual({ kind: "failed", error: "not answered within the deadline", unreachable: false });
   });
 
@@ -152,11 +152,11 @@ describe("one call", () => {
 });
 
 /** A server of bytes, for what node:http would not send. */
-async function raw(answer: (socket: Socket) => void): Promise<string> {
+async function raw(respond: (socket: Socket) => void): Promise<string> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket.on("error", () => socket.destroy()));
-    socket.once("data", () => answer(socket));
+    socket.once("data", () => respond(socket));
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -187,7 +187,7 @@ describe("an answer that is not HTTP", () => {
       (socket) => socket.write("HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n"),
       closed as CallResult,
     ],
-  ])("%s", async (_, answer, expected) => {
-    expect(await call(createCaller(), await raw(answer))).toEqual(expected);
+  ])("%s", async (_, response, expected) => {
+    expect(await call(createCaller(), await raw(response))).toEqual(expected);
   });
 });

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { Claims } from "../../../cluster/callbacks/claims.js";
-import { Receivers, type Place } from "../../../cluster/callbacks/receivers.js";
+import { Receivers, type ReceiverSlot } from "../../../cluster/callbacks/receivers.js";
 import type { Command } from "../../../select/command.js";
-import type { HandOut } from "../../../select/outcome.js";
+import type { StateDelivery } from "../../../select/outcome.js";
 import type { State } from "../../../select/types.js";
 import { Engine } from "../engine.js";
 import { ManualTime } from "../manual-time.js";
@@ -19,16 +19,16 @@ function open(names: readonly string[], slots = 8) {
   const time = new ManualTime();
   let proposer = "";
   const nodes = names.map((self) => {
-    const calls: { readonly handOut: HandOut; readonly place: Place }[] = [];
+    const calls: { readonly handOut: StateDelivery; readonly place: ReceiverSlot }[] = [];
     const now = () => time.nowMs();
     const receivers = new Receivers({ slots, firstMs: 1000, maxMs: 1000, factor: 1, random: () => 0.5 });
     const submit = (command: Command) => {
       proposer = self;
       return engine.submit(command);
     };
-    const call = (handOut: HandOut, place: Place) => void calls.push({ handOut, place });
+    const call = (delivery: StateDelivery, place: ReceiverSlot) => void calls.push({ handOut: delivery, place });
     const claims = new Claims({ self, receivers, leaseMs: 30_000, submit, call, now, time });
-    return { self, calls, receivers, claims, ids: () => calls.map(({ handOut }) => handOut.state.id) };
+    return { self, calls, receivers, claims, ids: () => calls.map(({ handOut: delivery }) => delivery.state.id) };
   });
   engine.listen(({ effects, outcome }, { command }) => {
     for (const { claims } of nodes) {
@@ -105,10 +105,10 @@ it("states of a host that cannot be reached say so, many in one entry; one at a 
   for (let n = 0; n < 300; n++) await engine.submit(put(`s${n}`, "http://down/"));
   for (let n = 0; n < 5; n++) {
     await time.pass(0);
-    const { handOut, place } = node.calls[n] ?? {};
-    if (place === undefined || handOut === undefined) break;
+    const { handOut: delivery, place } = node.calls[n] ?? {};
+    if (place === undefined || delivery === undefined) break;
     node.receivers.ended(place, { error: "connection refused" }, time.nowMs());
-    const { id, lock } = handOut.state;
+    const { id, lock } = delivery.state;
     const failed = { kind: "callbackFailed", error: "connection refused", delayMs: 60_000, pause: false } as const;
     await engine.submit({ ...failed, id, lock: lock?.token ?? "" });
   }

@@ -2,7 +2,7 @@
  * A callback dispatcher between real receivers and a log whose answers the test decides.
  */
 import type { Command } from "../../../select/command.js";
-import type { HandOut, Outcome } from "../../../select/outcome.js";
+import type { StateDelivery, Outcome } from "../../../select/outcome.js";
 import type { State } from "../../../select/types.js";
 import { SlctError } from "../../../protocol/errors.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
@@ -31,7 +31,7 @@ export interface DispatcherFixture {
   /** How often the dispatcher has said that there may be room for another call. */
   rooms(): number;
   /** Takes a place and makes the call, as a node does with a state that it has claimed. */
-  call(claimed: HandOut): void;
+  call(claimed: StateDelivery): void;
   /** Resolves when `holds` is true. */
   until(holds: () => boolean): Promise<void>;
 }
@@ -90,7 +90,8 @@ export function openDispatcher(
       waiting.add(check);
       check();
     });
-  const call = (claimed: HandOut) => dispatcher.call(claimed, dispatcher.receivers.started(receiverOf(claimed.state)));
+  const call = (claimed: StateDelivery) =>
+    dispatcher.call(claimed, dispatcher.receivers.started(receiverOf(claimed.state)));
   return { dispatcher, proposed, ends, freed, rooms: () => rooms, call, until };
 }
 
@@ -99,7 +100,7 @@ export function lockUntil(id: string, untilMs: number): NonNullable<State["lock"
   return { token: `lock-${id}`, untilMs, leaseMs: 60_000, deadlineKey: "", delivered: [] };
 }
 
-export function handOut(id: string, uri: string, change: Partial<State> = {}): HandOut {
+export function deliver(id: string, uri: string, change: Partial<State> = {}): StateDelivery {
   const state: State = {
     id,
     status: "running",

@@ -6,9 +6,9 @@ import type { Command } from "../../../select/command.js";
 import type { Outcome } from "../../../select/outcome.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
 import type { CallbackConfig } from "../../../cluster/config.js";
-import { accepted, failed, handOut, lockUntil, openDispatcher, put, secret } from "./dispatcher-fixture.js";
+import { accepted, failed, deliver, lockUntil, openDispatcher, put, secret } from "./dispatcher-fixture.js";
 import { cleanUp } from "../cleanup.js";
-import { receive, type Answerer } from "./receiver.js";
+import { receive, type Responder } from "./receiver.js";
 
 afterEach(cleanUp);
 
@@ -18,7 +18,7 @@ describe("the result of a call", () => {
     code,
     message: "no",
   });
-  it.each<[string, Answerer, CallbackEnd, Command[], ((command: Command) => Outcome)?]>([
+  it.each<[string, Responder, CallbackEnd, Command[], ((command: Command) => Outcome)?]>([
     ["200 with a state", (_, res) => res.end("{}"), "put", [put("a", "{}")]],
     ["202", (_, res) => res.writeHead(202).end(), "accepted", []],
     ["204", (_, res) => res.writeHead(204).end(), "accepted", []],
@@ -57,10 +57,10 @@ describe("the result of a call", () => {
     ],
     ["a state that came too late", (_, res) => res.end("{}"), "lost", [put("a", "{}")], () => refusal("lock_error")],
     ["a state that was deleted", (_, res) => res.end("{}"), "lost", [put("a", "{}")], () => refusal("not_found")],
-  ])("%s", async (_, answer, end, commands, decide) => {
-    const receiver = await receive(answer);
+  ])("%s", async (_, response, end, commands, decide) => {
+    const receiver = await receive(response);
     const fixture = openDispatcher({ slots: 1 }, decide);
-    fixture.call(handOut("a", receiver.url));
+    fixture.call(deliver("a", receiver.url));
     expect(fixture.dispatcher.receivers.isFull).toBe(true);
     await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.ends).toEqual([end]);
@@ -71,8 +71,8 @@ describe("the result of a call", () => {
   it("is a failure, without a call, if the address is not allowed", async () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const fixture = openDispatcher({ allow: [] });
-    fixture.call(handOut("a", receiver.url));
-    fixture.call(handOut("b", "nonsense"));
+    fixture.call(deliver("a", receiver.url));
+    fixture.call(deliver("b", "nonsense"));
     await fixture.until(() => fixture.rooms() === 2);
     expect(fixture.proposed.map((one) => one.kind === "callbackFailed" && one.error.split(":")[0])).toEqual([
       "callback_blocked",
@@ -87,7 +87,7 @@ describe("the result of a call", () => {
       throw new SlctError("forbidden", "no");
     };
     const fixture = openDispatcher({}, undefined, { render });
-    fixture.call(handOut("a", receiver.url));
+    fixture.call(deliver("a", receiver.url));
     await fixture.until(() => fixture.rooms() === 1);
     expect([fixture.proposed, receiver.connections]).toEqual([[failed("a", "not called: forbidden: no", 100)], 0]);
   });
@@ -96,7 +96,7 @@ describe("the result of a call", () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const outages = [new SlctError("no_leader", ""), new SlctError("timeout", ""), new SlctError("overloaded", "")];
     const fixture = openDispatcher({}, () => outages.shift() ?? accepted);
-    fixture.call(handOut("a", receiver.url));
+    fixture.call(deliver("a", receiver.url));
     await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.proposed).toEqual(Array.from({ length: 4 }, () => put("a", "{}")));
     expect(fixture.ends).toEqual(["put"]);
@@ -108,7 +108,7 @@ describe("the result of a call", () => {
     const fixture = openDispatcher({}, ({ kind }) =>
       kind === "put" ? new SlctError("too_large", "no room") : accepted,
     );
-    fixture.call(handOut("a", receiver.url));
+    fixture.call(deliver("a", receiver.url));
     await fixture.until(() => fixture.ends.length === 1);
     expect(fixture.ends).toEqual(["failed"]);
     expect(fixture.proposed).toEqual([
@@ -125,7 +125,7 @@ describe("the result of a call", () => {
       return new SlctError("no_leader", "");
     };
     const fixture = openDispatcher({}, decide, { now: () => nowMs });
-    fixture.call(handOut("a", receiver.url, { lock: lockUntil("a", 1_060_000) }));
+    fixture.call(deliver("a", receiver.url, { lock: lockUntil("a", 1_060_000) }));
     await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.ends).toEqual(["lost"]);
     expect(fixture.proposed).toHaveLength(1);
@@ -140,7 +140,7 @@ describe("the result of a call", () => {
       if (open.push(response) === 20) for (const one of open) one.end("{}");
     });
     const fixture = openDispatcher({ slots: 80 });
-    for (let n = 0; n < 20; n++) fixture.call(handOut(`s${n}`, receiver.url));
+    for (let n = 0; n < 20; n++) fixture.call(deliver(`s${n}`, receiver.url));
     await fixture.until(() => fixture.rooms() === 20);
     process.off("warning", onWarning);
     expect(warnings).toEqual([]);
@@ -150,7 +150,7 @@ describe("the result of a call", () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const released: string[] = [];
     const fixture = openDispatcher({}, undefined, { reserve: () => isReserved, release: (id) => released.push(id) });
-    fixture.call(handOut("a", receiver.url));
+    fixture.call(deliver("a", receiver.url));
     await fixture.until(() => fixture.rooms() === 1);
     const again = isReserved ? { leaseMs: 60_000 } : undefined;
     expect(fixture.proposed).toEqual([{ ...put("a", "{}"), again }]);
@@ -164,7 +164,7 @@ describe("the result of a call", () => {
   ])("a state whose lease %s, and its place is free again", async (_, leftMs, end, commands) => {
     const receiver = await receive((_, response) => response.end("{}"));
     const fixture = openDispatcher({ slots: 1 }, () => accepted, { now: () => 1_000_000 });
-    fixture.call(handOut("a", receiver.url, { lock: lockUntil("a", 1_000_000 + leftMs) }));
+    fixture.call(deliver("a", receiver.url, { lock: lockUntil("a", 1_000_000 + leftMs) }));
     await fixture.until(() => fixture.ends.length === 1);
     expect([fixture.ends, fixture.proposed]).toEqual([[end], commands]);
     expect(receiver.calls).toHaveLength(end === "put" ? 1 : 0);
@@ -186,7 +186,7 @@ describe("the delay after a failure", () => {
   ])("of attempt %d, drawn %d, is %d ms", async (attempt, random, delayMs) => {
     const receiver = await receive((_, response) => response.writeHead(500).end());
     const fixture = openDispatcher({}, () => accepted, { random: () => random });
-    fixture.call(handOut("a", receiver.url, { attempt }));
+    fixture.call(deliver("a", receiver.url, { attempt }));
     await fixture.until(() => fixture.rooms() === 1);
     expect(fixture.proposed).toEqual([failed("a", "answered 500", delayMs)]);
   });
@@ -196,7 +196,7 @@ describe("a call", () => {
   it("carries the rendered state, signed", async () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const fixture = openDispatcher({}, () => accepted, { now: () => 1_763_683_200_999 });
-    fixture.call(handOut("order.17", receiver.url, { version: 12 }));
+    fixture.call(deliver("order.17", receiver.url, { version: 12 }));
     await fixture.until(() => fixture.rooms() === 1);
     const [call] = receiver.calls;
     expect(call?.body.toString()).toBe('{"ID":"order.17","Lock":"lock-order.17"}');
@@ -219,7 +219,7 @@ describe("a host counts as down", () => {
   async function hostsDownAfterFive(url: string): Promise<number> {
     const fixture = openDispatcher();
     for (let n = 1; n <= 5; n++) {
-      fixture.call(handOut(`a${n}`, url));
+      fixture.call(deliver(`a${n}`, url));
       await fixture.until(() => fixture.rooms() === n);
     }
     return fixture.dispatcher.receivers.hostsDown;
@@ -238,14 +238,14 @@ describe("close", () => {
   const givenBack = (id: string): Command => ({ kind: "unlock", id, lock: `lock-${id}`, delayMs: 0 });
 
   it("waits for a call that is about to end, and gives back a state that is claimed later", async () => {
-    const answers: (() => void)[] = [];
-    const slow = await receive((_, response) => answers.push(() => response.end("{}")));
+    const responses: (() => void)[] = [];
+    const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     const fixture = openDispatcher();
-    fixture.call(handOut("a", slow.url));
+    fixture.call(deliver("a", slow.url));
     await slow.until(1);
     const closed = fixture.dispatcher.close();
-    fixture.call(handOut("b", slow.url));
-    answers.shift()?.();
+    fixture.call(deliver("b", slow.url));
+    responses.shift()?.();
     await closed;
     expect(fixture.proposed).toEqual([givenBack("b"), put("a", "{}")]);
     expect(slow.calls).toHaveLength(1);
@@ -254,7 +254,7 @@ describe("close", () => {
   it("aborts a call that does not end, and gives the state back", async () => {
     const hung = await receive(() => undefined);
     const fixture = openDispatcher();
-    fixture.call(handOut("a", hung.url));
+    fixture.call(deliver("a", hung.url));
     await hung.until(1);
     await fixture.dispatcher.close();
     expect(fixture.proposed).toEqual([givenBack("a")]);

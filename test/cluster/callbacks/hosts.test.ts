@@ -1,6 +1,6 @@
 /** In cluster version 1 the log chooses the states, and `Dispatcher.take` queues them. Later versions: claims.test.ts. */
 import { afterEach, describe, expect, it } from "vitest";
-import { accepted, handOut, lockUntil, openDispatcher, put, sum } from "./dispatcher-fixture.js";
+import { accepted, deliver, lockUntil, openDispatcher, put, sum } from "./dispatcher-fixture.js";
 import { cleanUp } from "../cleanup.js";
 import { receive } from "./receiver.js";
 
@@ -9,7 +9,7 @@ afterEach(cleanUp);
 it("a state keeps its slot until its result is in the log, unless its lease is over", async () => {
   const receiver = await receive((_, response) => response.end("{}"));
   const fixture = openDispatcher({}, () => accepted, { now: () => 1_000_000 });
-  const left = (id: string, ms: number) => handOut(id, receiver.url, { lock: lockUntil(id, 1_000_000 + ms) });
+  const left = (id: string, ms: number) => deliver(id, receiver.url, { lock: lockUntil(id, 1_000_000 + ms) });
   fixture.dispatcher.take([left("over", 0), left("nearly", 100), left("fresh", 59_000)]);
   expect(fixture.freed).toEqual([1]);
   await fixture.until(() => sum(fixture.freed) === 3);
@@ -25,11 +25,11 @@ describe("a host that does not answer", () => {
     const hung = await receive(() => undefined);
     const alive = await receive((_, response) => response.end("{}"));
     const fixture = openDispatcher({ slots: 8 });
-    fixture.dispatcher.take(Array.from({ length: 8 }, (_, n) => handOut(`hung-${n}`, hung.url)));
+    fixture.dispatcher.take(Array.from({ length: 8 }, (_, n) => deliver(`hung-${n}`, hung.url)));
     expect(fixture.freed).toEqual([6]);
     await hung.until(2);
 
-    fixture.dispatcher.take(Array.from({ length: 6 }, (_, n) => handOut(`alive-${n}`, alive.url)));
+    fixture.dispatcher.take(Array.from({ length: 6 }, (_, n) => deliver(`alive-${n}`, alive.url)));
     await fixture.until(() => fixture.ends.length === 6);
     expect(new Set(fixture.ends)).toEqual(new Set(["put"]));
     await fixture.until(() => sum(fixture.freed) === 12);
@@ -37,14 +37,14 @@ describe("a host that does not answer", () => {
   });
 
   it("gets its calls one after the other, in order", async () => {
-    const answers: (() => void)[] = [];
-    const slow = await receive((_, response) => answers.push(() => response.end("{}")));
+    const responses: (() => void)[] = [];
+    const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     const fixture = openDispatcher({ slots: 4 });
-    fixture.dispatcher.take(Array.from({ length: 4 }, (_, n) => handOut(`s${n}`, slow.url)));
+    fixture.dispatcher.take(Array.from({ length: 4 }, (_, n) => deliver(`s${n}`, slow.url)));
     for (let n = 1; n <= 4; n++) {
       await slow.until(n);
       expect(slow.calls).toHaveLength(n);
-      answers.shift()?.();
+      responses.shift()?.();
     }
     await fixture.until(() => fixture.ends.length === 4);
     expect(slow.calls.map(({ body }) => (JSON.parse(body.toString()) as { ID: string }).ID)).toEqual([
@@ -59,7 +59,7 @@ describe("a host that does not answer", () => {
   it("has a queue of bounded length; more states are given back", async () => {
     const hung = await receive(() => undefined);
     const fixture = openDispatcher({ slots: 1 });
-    fixture.dispatcher.take(Array.from({ length: 7 }, (_, n) => handOut(`h${n}`, hung.url)));
+    fixture.dispatcher.take(Array.from({ length: 7 }, (_, n) => deliver(`h${n}`, hung.url)));
     await fixture.until(() => fixture.ends.length === 2);
     expect(fixture.proposed).toEqual([
       { kind: "unlock", id: "h5", lock: "lock-h5", delayMs: 6250 },
@@ -69,15 +69,15 @@ describe("a host that does not answer", () => {
   });
 
   it("states whose lease ends before their turn are given back", async () => {
-    const answers: (() => void)[] = [];
-    const slow = await receive((_, response) => answers.push(() => response.end("{}")));
+    const responses: (() => void)[] = [];
+    const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     let nowMs = 1_000_000;
     const fixture = openDispatcher({ slots: 1 }, () => accepted, { now: () => nowMs });
     const until = (id: string) => ({ lock: lockUntil(id, 1_060_000) });
-    fixture.dispatcher.take([handOut("a", slow.url, until("a")), handOut("b", slow.url, until("b"))]);
+    fixture.dispatcher.take([deliver("a", slow.url, until("a")), deliver("b", slow.url, until("b"))]);
     await slow.until(1);
     nowMs += 45_000;
-    answers.shift()?.();
+    responses.shift()?.();
     await fixture.until(() => fixture.ends.length === 2);
     expect(fixture.proposed).toEqual([put("a", "{}"), { kind: "unlock", id: "b", lock: "lock-b", delayMs: 6250 }]);
   });
@@ -89,11 +89,11 @@ describe("a host that does not answer", () => {
     let nowMs = 1_000_000;
     const fixture = openDispatcher({ slots: 8 }, () => accepted, { now: () => nowMs });
     for (let n = 1; n <= 5; n++) {
-      fixture.dispatcher.take([handOut(`a${n}`, url)]);
+      fixture.dispatcher.take([deliver(`a${n}`, url)]);
       await fixture.until(() => fixture.ends.length === n);
     }
     expect(fixture.proposed.every(({ kind }) => kind === "callbackFailed")).toBe(true);
-    fixture.dispatcher.take([handOut("b", url), handOut("c", url)]);
+    fixture.dispatcher.take([deliver("b", url), deliver("c", url)]);
     await fixture.until(() => fixture.ends.length === 7);
     // The first pause is 100 ms. With the random number 0.5 it is 75 ms for the host, and 94 ms for the states.
     expect(fixture.proposed.slice(5)).toEqual([
@@ -101,7 +101,7 @@ describe("a host that does not answer", () => {
       { kind: "unlock", id: "c", lock: "lock-c", delayMs: 94 },
     ]);
     nowMs += 80;
-    fixture.dispatcher.take([handOut("d", url), handOut("e", url)]);
+    fixture.dispatcher.take([deliver("d", url), deliver("e", url)]);
     await fixture.until(() => fixture.ends.length === 9);
     expect(fixture.proposed.slice(7).map(({ kind }) => kind)).toEqual(["callbackFailed", "unlock"]);
   });
@@ -109,17 +109,17 @@ describe("a host that does not answer", () => {
 
 describe("close", () => {
   it("waits for a call that is about to end, gives back what waits, and asks for no more", async () => {
-    const answers: (() => void)[] = [];
-    const slow = await receive((_, response) => answers.push(() => response.end("{}")));
+    const responses: (() => void)[] = [];
+    const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     const fixture = openDispatcher({ slots: 1 });
-    fixture.dispatcher.take([handOut("a", slow.url), handOut("b", slow.url)]);
+    fixture.dispatcher.take([deliver("a", slow.url), deliver("b", slow.url)]);
     await slow.until(1);
     const announced = fixture.freed.length;
     const closed = fixture.dispatcher.close();
-    answers.shift()?.();
+    responses.shift()?.();
     await closed;
     expect(fixture.proposed).toEqual([{ kind: "unlock", id: "b", lock: "lock-b", delayMs: 0 }, put("a", "{}")]);
-    fixture.dispatcher.take([handOut("c", slow.url)]);
+    fixture.dispatcher.take([deliver("c", slow.url)]);
     await fixture.until(() => fixture.ends.length === 3);
     expect(fixture.proposed.at(-1)).toMatchObject({ kind: "unlock", id: "c" });
     expect(fixture.freed).toHaveLength(announced);

@@ -13,7 +13,7 @@ export interface Received {
   readonly body: Buffer;
 }
 
-export type Answerer = (call: Received, response: ServerResponse, socket: Socket) => void;
+export type Responder = (call: Received, response: ServerResponse, socket: Socket) => void;
 
 export class Receiver {
   readonly #server: Server;
@@ -22,7 +22,7 @@ export class Receiver {
   connections = 0;
   readonly #waiting = new Set<() => void>();
 
-  private constructor(answer: Answerer) {
+  private constructor(received: Responder) {
     this.#server = createServer((request, response) => {
       const chunks: Buffer[] = [];
       request.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -33,7 +33,7 @@ export class Receiver {
         const call = { method, path: url, headers, body: Buffer.concat(chunks) };
         this.calls.push(call);
         this.#look();
-        answer(call, response, request.socket);
+        received(call, response, request.socket);
       });
     });
     this.#server.on("connection", () => {
@@ -42,8 +42,8 @@ export class Receiver {
     });
   }
 
-  static async open(answer: Answerer): Promise<Receiver> {
-    const receiver = new Receiver(answer);
+  static async open(response: Responder): Promise<Receiver> {
+    const receiver = new Receiver(response);
     receiver.#server.listen(0, "127.0.0.1");
     await once(receiver.#server, "listening");
     return receiver;
@@ -76,8 +76,8 @@ export class Receiver {
 }
 
 /** A receiver that is closed after the test. */
-export async function receive(answer: Answerer): Promise<Receiver> {
-  const receiver = await Receiver.open(answer);
+export async function receive(response: Responder): Promise<Receiver> {
+  const receiver = await Receiver.open(response);
   onCleanUp(() => receiver.close());
   return receiver;
 }

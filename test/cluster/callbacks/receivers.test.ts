@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { Receivers, type Place, type PlaceEnd } from "../../../cluster/callbacks/receivers.js";
+import { Receivers, type ReceiverSlot, type SlotEnd } from "../../../cluster/callbacks/receivers.js";
 
 const host = "h:1";
-const down: PlaceEnd = { error: "connection refused" };
+const down: SlotEnd = { error: "connection refused" };
 const at = (name = host, path = "") => ({ host: name, uri: `http://${name}/${path}` });
 
 function open(slots = 64, told: [string, string?][] = []): Receivers {
@@ -11,8 +11,8 @@ function open(slots = 64, told: [string, string?][] = []): Receivers {
 }
 
 /** Starts calls until there is no more room. */
-function fill(receivers: Receivers, receiver = at()): Place[] {
-  const places: Place[] = [];
+function fill(receivers: Receivers, receiver = at()): ReceiverSlot[] {
+  const places: ReceiverSlot[] = [];
   while (receivers.hasRoom(receiver)) places.push(receivers.started(receiver));
   return places;
 }
@@ -59,7 +59,7 @@ it("the pause grows only after a failed try, up to its maximum", () => {
 
 it("of calls from before the pause, a failure changes nothing, and a success ends the pause", () => {
   const receivers = open();
-  const [late, later, ...others] = fill(receivers) as [Place, Place, ...Place[]];
+  const [late, later, ...others] = fill(receivers) as [ReceiverSlot, ReceiverSlot, ...ReceiverSlot[]];
   for (const place of others) receivers.ended(place, down, 0);
   receivers.ended(late, down, 90);
   expect(Math.round(receivers.blockedMs(host, 90))).toBe(10);
@@ -70,7 +70,7 @@ it("of calls from before the pause, a failure changes nothing, and a success end
 
 it("a URL that asks for a pause gets one, and then one more call with each answer; others of its host go on", () => {
   const receivers = open();
-  const [first, ...others] = fill(receivers) as [Place, ...Place[]];
+  const [first, ...others] = fill(receivers) as [ReceiverSlot, ...ReceiverSlot[]];
   receivers.ended(first, { pauseMs: 500 }, 0);
   for (const place of others) receivers.ended(place, "reached", 100);
   expect([receivers.pausedMs(at(), 100), receivers.pausedMs(at(), 500)]).toEqual([400, 0]);

@@ -71,8 +71,8 @@ describe("where a call goes", () => {
 
   it("is checked again when the name has another address", async () => {
     const receiver = await receive((_, response) => response.writeHead(200, { connection: "close" }).end("{}"));
-    const answers = [["127.0.0.1"], ["127.0.0.2"]];
-    const caller = createCaller({ resolve: () => Promise.resolve(answers.shift() ?? []) });
+    const responses = [["127.0.0.1"], ["127.0.0.2"]];
+    const caller = createCaller({ resolve: () => Promise.resolve(responses.shift() ?? []) });
     const url = `http://hooks.example:${receiver.port}/`;
     expect(await call(caller, url)).toMatchObject({ kind: "state" });
     expect(await call(caller, url)).toMatchObject({ error: expect.stringMatching(/^callback_blocked/) as string });

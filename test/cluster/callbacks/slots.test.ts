@@ -3,7 +3,7 @@ import { CallbackSlots } from "../../../cluster/callbacks/slots.js";
 import { SlctError } from "../../../protocol/errors.js";
 import { keys } from "../../../select/keys.js";
 import type { Command } from "../../../select/command.js";
-import type { HandOut } from "../../../select/outcome.js";
+import type { StateDelivery } from "../../../select/outcome.js";
 import type { State } from "../../../select/types.js";
 import { Engine, settled } from "../engine.js";
 
@@ -25,8 +25,8 @@ const forget: Command = { kind: "forget", node: "n1", epoch: Number.MAX_SAFE_INT
 
 function open(count = 3) {
   const engine = new Engine();
-  const taken: HandOut[] = [];
-  const untaken: HandOut[] = [];
+  const taken: StateDelivery[] = [];
+  const untaken: StateDelivery[] = [];
   let seq = 0;
   const slots: CallbackSlots = new CallbackSlots({
     for: "callback",
@@ -34,7 +34,7 @@ function open(count = 3) {
     leaseMs: 30_000,
     submit: engine.submit,
     newRef: () => ({ node: "n1", epoch: 1, seq: ++seq }),
-    take: (handOuts) => taken.push(...handOuts),
+    take: (deliveries) => taken.push(...deliveries),
   });
   engine.listen(({ effects }, { index, command }) => {
     for (const effect of effects) {

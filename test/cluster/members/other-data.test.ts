@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { Instances } from "../../../cluster/disk/instances.js";
 import { Refusals } from "../../../cluster/disk/refusals.js";
 import { Founding } from "../../../cluster/members/founding.js";
-import { answerMsMax, OtherData } from "../../../cluster/members/other-data.js";
+import { responseMsMax, OtherData } from "../../../cluster/members/other-data.js";
 import type { Message } from "../../../raft/types.js";
 
 const memberOf = (id: string) => ({ id, voter: id !== "learner", peer: `${id}:1`, api: `http://${id}` });
@@ -28,23 +28,23 @@ function open() {
 describe("other data", () => {
   test("of a learner or a stranger stops nothing", () => {
     const { other } = open();
-    for (const id of ["learner", "stranger"]) other.onAnswer(id);
+    for (const id of ["learner", "stranger"]) other.onResponse(id);
     expect(other.conflicts).toEqual([]);
     expect(other.alarmOf(memberOf("learner"))?.about).toContain("--join");
   });
 
   test("of a voter that had another directory here counts while it answers", () => {
     const { other, world, start } = open();
-    other.onAnswer("met");
+    other.onResponse("met");
     expect([other.conflicts.length, start().conflicts.length]).toEqual([1, 0]);
-    world.nowMs += answerMsMax;
+    world.nowMs += responseMsMax;
     expect(other.conflicts).toEqual([]);
   });
 
   test.each(["joins", "is removed"])("of a voter that was never here counts until it %s", (end) => {
     const { other, world, instances, start } = open();
-    other.onAnswer("unmet");
-    world.nowMs += answerMsMax;
+    other.onResponse("unmet");
+    world.nowMs += responseMsMax;
     expect([other.conflicts.length, start().conflicts.length, other.answers("unmet")]).toEqual([1, 1, false]);
     if (end === "joins") instances.meet("unmet", "instance-2");
     else world.members = world.members.filter(({ id }) => id !== "unmet");

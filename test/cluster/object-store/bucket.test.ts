@@ -11,7 +11,7 @@ import type { Limits } from "../../../cluster/object-store/s3/caller.js";
 import { retryLimits } from "../../../cluster/object-store/retries.js";
 import { sizeOf, transfer } from "../../../cluster/object-store/transfer.js";
 import { bytesOf, keysIn, uploadOf } from "./contract.js";
-import { answer, refusal, serve, stored, type Script } from "./scripted.js";
+import { respond, refusal, serve, stored, type Script } from "./scripted.js";
 
 const keys = {
   AWS_ACCESS_KEY_ID: "KEY",
@@ -36,8 +36,8 @@ describe("retries", () => {
   test.for<[string, Script]>([
     ["SlowDown", refusal(503, "SlowDown")],
     ["InternalError", refusal(500, "InternalError")],
-    ["a proxy's 502", answer(502, "<html>Bad Gateway</html>")],
-    ["429", answer(429)],
+    ["a proxy's 502", respond(502, "<html>Bad Gateway</html>")],
+    ["429", respond(429)],
     ["RequestTimeout", refusal(400, "RequestTimeout")],
     ["a broken connection", (response) => response.destroy()],
     [
@@ -45,7 +45,7 @@ describe("retries", () => {
       (response) => response.writeHead(200, { "content-length": 9 }).write("who", () => response.destroy()),
     ],
   ])("%s is retried", async ([, failure]) => {
-    const { store, requests } = await scripted([failure, failure, answer(200, "whole")]);
+    const { store, requests } = await scripted([failure, failure, respond(200, "whole")]);
     expect(await store.get("k")).toEqual(bytesOf("whole"));
     expect(requests).toHaveLength(3);
   });
@@ -69,7 +69,7 @@ describe("retries", () => {
   });
 
   test("they end at once if Retry-After asks for more time than is left", async () => {
-    const { store, requests } = await scripted([answer(429, "", { "retry-after": "9" })], { retryingMsMax: 8000 });
+    const { store, requests } = await scripted([respond(429, "", { "retry-after": "9" })], { retryingMsMax: 8000 });
     await expect(store.get("k")).rejects.toMatchObject(error("unreachable", "busy"));
     expect(requests).toHaveLength(1);
   });
@@ -89,7 +89,7 @@ describe("retries", () => {
 
   test.for<[string, Script]>([
     ["an attempt", silence],
-    ["a pause", answer(503, "", { connection: "close" })],
+    ["a pause", respond(503, "", { connection: "close" })],
   ])("a signal ends %s", async ([name, script]) => {
     const { store, server } = await scripted([script], { firstPauseMsMax: 1e6, pauseMsMax: 1e6, retryingMsMax: 1e7 });
     const stop = new AbortController();
@@ -112,8 +112,8 @@ describe("refusals", () => {
     ["full", "is full", refusal(403, "QuotaExceeded")],
     ["refused", "minutes ahead of that of the store", refusal(403, "RequestTimeTooSkewed", "", anHourAgo)],
     ["refused", "(HTTP 400, InvalidRequest, a < b)", refusal(400, "InvalidRequest", "<Message>a &lt; b</Message>")],
-    ["refused", "redirects", answer(308, "", { location: "/elsewhere" })],
-    ["refused", "too large", answer(413, "<html></html>")],
+    ["refused", "redirects", respond(308, "", { location: "/elsewhere" })],
+    ["refused", "too large", respond(413, "<html></html>")],
   ])("%s: %s", async ([kind, text, script]) => {
     const { store, requests } = await scripted([script]);
     await expect(store.put("k", bytesOf("v"))).rejects.toMatchObject(error(kind, text));
@@ -141,7 +141,7 @@ describe("refusals", () => {
   });
 
   test.for([200, 404])("a web server that answers %i is no store", async (status) => {
-    const { store } = await scripted([answer(status, "<html></html>", { "content-type": "text/html", etag: '"1"' })]);
+    const { store } = await scripted([respond(status, "<html></html>", { "content-type": "text/html", etag: '"1"' })]);
     const results = await Promise.allSettled([
       store.put("k", bytesOf("v")),
       store.get("k"),
@@ -157,7 +157,7 @@ describe("refusals", () => {
     await expect(other.store.get("k")).rejects.toMatchObject(error("refused", "does not answer as S3 does"));
     const secure = bucketAt(other.endpoint.replace("http", "https"));
     await expect(secure.get("k")).rejects.toMatchObject(error("refused", "does not speak TLS"));
-    const huge = await scripted([answer(200, "12345")], { responseBytesMax: 4 });
+    const huge = await scripted([respond(200, "12345")], { responseBytesMax: 4 });
     await expect(huge.store.get("k")).rejects.toMatchObject(error("refused", "more than 4 bytes"));
   });
 
@@ -206,7 +206,7 @@ describe("lists", () => {
   const more = (token: string) =>
     `<IsTruncated>true</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`;
   const page = (keys: readonly string[], rest = "") =>
-    answer(200, `<ListBucketResult xmlns="s3">${keys.map(contents).join("")}${rest}</ListBucketResult>`);
+    respond(200, `<ListBucketResult xmlns="s3">${keys.map(contents).join("")}${rest}</ListBucketResult>`);
 
   test("pages may be empty, and have encoded keys, entities and markers of folders", async () => {
     const { store, requests } = await scripted([
@@ -229,7 +229,7 @@ describe("lists", () => {
   });
 
   test.for<[string, Script]>([
-    ["cut off or malformed", answer(200, `<ListBucketResult>${contents("p/a")}`)],
+    ["cut off or malformed", respond(200, `<ListBucketResult>${contents("p/a")}`)],
     ["supports ListObjectsV2", page(["p/a"], "<IsTruncated>true</IsTruncated>")],
     ["repeats a page", page([], more("1"))],
   ])("a list never ends early or goes on for ever: %s", async ([text, script]) => {
@@ -263,7 +263,7 @@ describe("streams", () => {
   test("the probe of an object is repeated, but not for ever", async () => {
     const options = { limits: { ...retryLimits, firstPauseMsMax: 1 } };
     const busy = refusal(503, "SlowDown");
-    const { store, requests } = await scripted([busy, answer(200, "value"), refusal(404, "NoSuchKey"), busy]);
+    const { store, requests } = await scripted([busy, respond(200, "value"), refusal(404, "NoSuchKey"), busy]);
     expect([await sizeOf(store, "k", options), await sizeOf(store, "k", options)]).toEqual([5, undefined]);
     await expect(sizeOf(store, "k", options)).rejects.toMatchObject(error("unreachable", "busy"));
     expect(requests).toHaveLength(3 + retryLimits.attemptsMax);

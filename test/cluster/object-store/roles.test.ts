@@ -13,7 +13,7 @@ import { openBucket } from "../../../cluster/object-store/s3/bucket.js";
 import type { Limits } from "../../../cluster/object-store/s3/caller.js";
 import { waitFor } from "../../e2e/harness.js";
 import { bytesOf } from "./contract.js";
-import { answer, refusal, serve, stored, type Script } from "./scripted.js";
+import { respond, refusal, serve, stored, type Script } from "./scripted.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-roles-"));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -28,7 +28,7 @@ afterAll(() => vi.unstubAllEnvs());
 
 function role(key: string, lifeMs = 3_600_000): Script {
   const Expiration = new Date(Date.now() + lifeMs).toISOString();
-  return answer(
+  return respond(
     200,
     JSON.stringify({ AccessKeyId: key, SecretAccessKey: "secret", Token: `${key}-token`, Expiration }),
   );
@@ -103,13 +103,13 @@ test("without any source, the message names the variables, and a later call look
 });
 
 test("a source that hangs cannot hang a call", async () => {
-  let answerLate = () => {};
-  const asked = await serveRole((response, request) => (answerLate = () => role("A")(response, request)));
+  let responseLate = () => {};
+  const asked = await serveRole((response, request) => (responseLate = () => role("A")(response, request)));
   const { put } = await serveBucket([stored], { credentialsMsMax: 20 });
   await expect(put()).rejects.toThrow("no role or profile gave credentials within 0.02 s");
   // The provider must end before the variables of the test are gone.
   await waitFor("the request of the provider", () => asked[0]?.readableEnded);
-  answerLate();
+  responseLate();
 });
 
 test("without the package of AWS, the message says what to install", async () => {

@@ -20,12 +20,12 @@ export async function serve(...scripts: readonly Script[]) {
   return { server, requests, endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-export function answer(status: number, body = "", headers: OutgoingHttpHeaders = {}): Script {
+export function respond(status: number, body = "", headers: OutgoingHttpHeaders = {}): Script {
   return (response) => response.writeHead(status, headers).end(body);
 }
 
 export function refusal(status: number, code: string, more = "", headers: OutgoingHttpHeaders = {}): Script {
-  return answer(status, `<?xml version="1.0"?>\n<Error><Code>${code}</Code>${more}</Error>`, headers);
+  return respond(status, `<?xml version="1.0"?>\n<Error><Code>${code}</Code>${more}</Error>`, headers);
 }
 
-export const stored = answer(200, "", { etag: '"1"' });
+export const stored = respond(200, "", { etag: '"1"' });

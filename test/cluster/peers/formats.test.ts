@@ -27,7 +27,7 @@ const frame: Frame = {
   },
 };
 
-const pulses: Frame = {
+const workerHeartbeats: Frame = {
   kind: "pulses",
   pulses: [
     { worker: "v", prefixes: ["a:", "b/"] },
@@ -37,8 +37,8 @@ const pulses: Frame = {
 const oldest = { status: 1, pulses: 1 };
 
 test.for([
-  ["pulses 1", inFormats(pulses, oldest), "AAAAD3MAmJ0AAAAHkgeSoXahdw=="],
-  ["pulses 2", pulses, "AAAAGdJD4isAAAARkweSoXahd5UComE6omIvAaA="],
+  ["pulses 1", inFormats(workerHeartbeats, oldest), "AAAAD3MAmJ0AAAAHkgeSoXahdw=="],
+  ["pulses 2", workerHeartbeats, "AAAAGdJD4isAAAARkweSoXahd5UComE6omIvAaA="],
   [
     "status 1",
     inFormats(frame, oldest),

@@ -29,15 +29,15 @@ export async function exchange(port: number, bytes: string | Buffer): Promise<{ 
   onCleanUp(() => void socket.destroy());
   socket.on("error", () => socket.destroy());
   socket.write(bytes);
-  let answer = "";
+  let response = "";
   await new Promise<void>((resolve) => {
     socket.on("data", (chunk: Buffer) => {
-      answer += chunk.toString("latin1");
-      if (answer.includes("\r\n\r\n")) resolve();
+      response += chunk.toString("latin1");
+      if (response.includes("\r\n\r\n")) resolve();
     });
     socket.on("close", () => resolve());
   });
-  return { answer, socket };
+  return { answer: response, socket };
 }
 
 /** Waits until the socket is closed. A reset is normal: a node closes a link without reading the remaining bytes. */
@@ -49,7 +49,7 @@ export function closed(socket: Socket): Promise<void> {
 }
 
 export async function dial(port: number, headers: Record<string, string | undefined>): Promise<Socket> {
-  const { answer, socket } = await exchange(port, head(headers));
-  expect(answer).toMatch(/^HTTP\/1\.1 101 /);
+  const { answer: response, socket } = await exchange(port, head(headers));
+  expect(response).toMatch(/^HTTP\/1\.1 101 /);
   return socket;
 }

@@ -55,8 +55,8 @@ describe("members that change", () => {
     await b.until(() => b.bans.length > 0);
     expect(new Set(b.bans)).toEqual(new Set(["a removed"]));
     expect(a.peers.links).toEqual([]);
-    const { answer } = await exchange(a.peers.port, head(hello()));
-    expect(answer).toMatch(/^HTTP\/1\.1 410 [^]*slct-ban: removed/);
+    const { answer: response } = await exchange(a.peers.port, head(hello()));
+    expect(response).toMatch(/^HTTP\/1\.1 410 [^]*slct-ban: removed/);
   });
 });
 
@@ -88,8 +88,8 @@ describe("a guest", () => {
       await dial(b.node.peers.port, hello(who));
     }
     const more = { "slct-node": "g16", "slct-to": "b", "slct-peer": "127.0.0.1:99" };
-    const { answer } = await exchange(b.node.peers.port, head(hello(more)));
-    expect(answer).toMatch(/^HTTP\/1\.1 403 /);
+    const { answer: response } = await exchange(b.node.peers.port, head(hello(more)));
+    expect(response).toMatch(/^HTTP\/1\.1 403 /);
   });
 });
 

@@ -55,8 +55,11 @@ describe("the peer port", () => {
   ])("answers %d to %s, reads nothing more and closes", async (status, _, bytes) => {
     const a = await alone();
     const frame = Buffer.concat(encodeFrame(heartbeat("b", "a")).pieces);
-    const { answer, socket } = await exchange(a.peers.port, Buffer.concat([Buffer.from(bytes, "latin1"), frame]));
-    expect(Number(answer.split(" ")[1])).toBe(status);
+    const { answer: response, socket } = await exchange(
+      a.peers.port,
+      Buffer.concat([Buffer.from(bytes, "latin1"), frame]),
+    );
+    expect(Number(response.split(" ")[1])).toBe(status);
     await closed(socket);
     expect(a.frames).toEqual([]);
     expect(a.events.some(({ kind }) => kind === "rejected")).toBe(true);
@@ -65,8 +68,8 @@ describe("the peer port", () => {
   it("I18 refuses a node of another cluster, whatever else it says", async () => {
     const a = await alone();
     for (const change of [{}, { "slct-lane": "bulk" }, { "slct-epoch": "9" }]) {
-      const { answer } = await exchange(a.peers.port, head(hello({ ...change, "slct-cluster": "other" })));
-      expect(answer).toMatch(/^HTTP\/1\.1 412 /);
+      const { answer: response } = await exchange(a.peers.port, head(hello({ ...change, "slct-cluster": "other" })));
+      expect(response).toMatch(/^HTTP\/1\.1 412 /);
     }
     expect(a.links).toEqual([]);
   });
@@ -79,9 +82,9 @@ describe("the peer port", () => {
     for (let at = from; at < whole.length - 4; at++) {
       const damaged = Buffer.from(whole);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 5));
-      const { answer, socket } = await exchange(a.peers.port, damaged);
-      expect(answer).toMatch(/^HTTP\/1\.1 4(00|26) /);
-      expect(answer).not.toContain("slct-ban");
+      const { answer: response, socket } = await exchange(a.peers.port, damaged);
+      expect(response).toMatch(/^HTTP\/1\.1 4(00|26) /);
+      expect(response).not.toContain("slct-ban");
       await closed(socket);
     }
     expect(a.links).toEqual([]);

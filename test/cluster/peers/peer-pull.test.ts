@@ -132,8 +132,11 @@ it.each([
   const a = await open("a", [{ id: "b", peer: "127.0.0.1:1", api: "" }]);
   const link = await exchange(a.peers.port, head(hello({ "slct-epoch": "2" })));
   const plain = { connection: undefined, upgrade: undefined, "slct-lane": undefined, "slct-epoch": "2" };
-  const { answer, socket } = await exchange(a.peers.port, head({ ...hello(plain), ...change }, `GET ${path} HTTP/1.1`));
-  expect(answer).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
+  const { answer: response, socket } = await exchange(
+    a.peers.port,
+    head({ ...hello(plain), ...change }, `GET ${path} HTTP/1.1`),
+  );
+  expect(response).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
   expect(a.pulls).toEqual([]);
   await closed(socket);
   link.socket.destroy();

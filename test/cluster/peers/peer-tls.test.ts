@@ -80,8 +80,8 @@ describe("a cluster that begins to use a key", () => {
     const { nodes } = await cluster(["a", "b"], { tls: required("key") });
     const [a] = all(nodes) as [Witness];
     for (const line of ["GET /peer HTTP/1.1", "GET /snapshot?id=1&after= HTTP/1.1"]) {
-      const { answer, socket } = await exchange(a.peers.port, head(hello(), line));
-      expect(answer).toMatch(/^HTTP\/1\.1 403 /);
+      const { answer: response, socket } = await exchange(a.peers.port, head(hello(), line));
+      expect(response).toMatch(/^HTTP\/1\.1 403 /);
       await closed(socket);
     }
     expect(a.pulls).toEqual([]);

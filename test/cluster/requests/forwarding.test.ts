@@ -25,9 +25,9 @@ function trio() {
 
 it("applies the commands of one node in order, on the leader or not", async () => {
   const { mesh, n1, n2, n3 } = trio();
-  const answers = [n2.submit("a"), n2.submit("b"), n1.submit("c"), n2.submit("d")];
+  const responses = [n2.submit("a"), n2.submit("b"), n1.submit("c"), n2.submit("d")];
   mesh.settle();
-  const indexes = (await Promise.all(answers)).map(({ index }) => index);
+  const indexes = (await Promise.all(responses)).map(({ index }) => index);
   const names = n3.applied.filter((name) => !name.startsWith("term"));
   expect(names.filter((name) => name !== "c")).toEqual(["a", "b", "d"]);
   expect(n2.applied).toEqual(n3.applied);
@@ -153,12 +153,12 @@ it("during planned changes of the leader, each command is done exactly once", as
   const { mesh, n1, n2, n3 } = trio();
   const nodes = [n1, n2, n3];
   const sent = new Map(nodes.map(({ id }) => [id, [] as string[]]));
-  const answers: Promise<string>[] = [];
+  const responses: Promise<string>[] = [];
   const submit = () => {
     for (const node of nodes) {
-      const name = `${node.id} ${answers.length}`;
+      const name = `${node.id} ${responses.length}`;
       sent.get(node.id)?.push(name);
-      answers.push(codeOf(node.submit(name)));
+      responses.push(codeOf(node.submit(name)));
     }
   };
   for (let round = 0; round < 30; round++) {
@@ -177,7 +177,7 @@ it("during planned changes of the leader, each command is done exactly once", as
     submit();
   }
   mesh.settle();
-  expect(new Set(await Promise.all(answers))).toEqual(new Set(["done"]));
+  expect(new Set(await Promise.all(responses))).toEqual(new Set(["done"]));
   for (const { id } of nodes) {
     const applied = n1.applied.filter((name) => name.startsWith(`${id} `));
     expect(applied).toEqual(sent.get(id));

@@ -44,13 +44,13 @@ test("what frees room is not refused together with what needs room", () => {
 
 test("each command counts for the limit, and hears of its end", async () => {
   const { groups, proposals, submit, turn } = open(2);
-  const answers = [submit(make), submit(make), submit(drop), submit(drop)];
+  const responses = [submit(make), submit(make), submit(drop), submit(drop)];
   turn();
-  answers.push(submit(make));
+  responses.push(submit(make));
   proposals.close();
   groups.close();
-  answers.push(submit(make));
-  expect(await Promise.all(answers)).toEqual([
+  responses.push(submit(make));
+  expect(await Promise.all(responses)).toEqual([
     "timeout",
     "timeout",
     "overloaded",

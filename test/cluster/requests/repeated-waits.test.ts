@@ -18,11 +18,11 @@ test.each(["at once", "later"])("the lease stays for a repetition if the state c
   const { engine, waits } = openWaits();
   engine.instant = false;
   if (when === "at once") void engine.submit(select("send", { node: "n2", epoch: 1, seq: 1 }));
-  const answer = waits.submit(put, { waitMs: 1000, signal: AbortSignal.abort() });
+  const response = waits.submit(put, { waitMs: 1000, signal: AbortSignal.abort() });
   if (when === "later") void engine.submit(select("send"));
   engine.instant = true;
   engine.commit();
-  await answer;
+  await response;
   await expectStatus(engine, "running");
 });
 
@@ -36,9 +36,9 @@ test("it stays if the node has started again", async () => {
 
 test("it is given back if the client has had an answer without the state", async () => {
   const { engine, waits } = openWaits();
-  const answer = waits.submit(put, { waitMs: 1, signal: new AbortController().signal });
+  const response = waits.submit(put, { waitMs: 1, signal: new AbortController().signal });
   engine.outage = new SlctError("timeout", "slow");
-  expect((await answer).outcome).toMatchObject({ answer: { kind: "parked" } });
+  expect((await response).outcome).toMatchObject({ answer: { kind: "parked" } });
   engine.outage = undefined;
   await engine.submit(select("send"));
   await expectStatus(engine, "pending");

@@ -50,7 +50,7 @@ class World {
   }
 
   pulse(prefix = "order/"): void {
-    this.inspector.onPulses([{ worker: "w", prefixes: [prefix] }]);
+    this.inspector.onWorkerHeartbeats([{ worker: "w", prefixes: [prefix] }]);
   }
 
   workers(name = "", visible?: string[]): Promise<WorkersOut> {

@@ -26,16 +26,16 @@ describe("a wait", () => {
   it("is answered at once when its first entry has a result", async () => {
     const { engine, waits } = openWaits();
     await engine.submit(create("a"));
-    const answer = await waits.submit(poll, { waitMs: 1000, signal: never });
-    expect(answer).toMatchObject({ outcome: { answer: { kind: "handOuts" } } });
+    const response = await waits.submit(poll, { waitMs: 1000, signal: never });
+    expect(response).toMatchObject({ outcome: { answer: { kind: "handOuts" } } });
     expect(waits.count).toBe(0);
   });
 
   it("gets a later result without a second entry", async () => {
     const { engine, waits } = openWaits();
-    const answer = waits.submit(poll, { waitMs: 1000, signal: never });
+    const response = waits.submit(poll, { waitMs: 1000, signal: never });
     await engine.submit(create("a"));
-    expect(await answer).toMatchObject({ index: 3, outcome: { answer: { handOuts: [{ state: { id: "a" } }] } } });
+    expect(await response).toMatchObject({ index: 3, outcome: { answer: { handOuts: [{ state: { id: "a" } }] } } });
     expect(engine.commands).toHaveLength(2);
     expect(vi.getTimerCount()).toBe(0);
   });
@@ -43,10 +43,10 @@ describe("a wait", () => {
   it("gets a result that arrives before it knows that it is parked", async () => {
     const { engine, waits } = openWaits();
     engine.instant = false;
-    const answer = waits.submit(poll, { waitMs: 1000, signal: never });
+    const response = waits.submit(poll, { waitMs: 1000, signal: never });
     void engine.submit(create("a"));
     engine.commit();
-    expect(await kindOf(answer)).toBe("handOuts");
+    expect(await kindOf(response)).toBe("handOuts");
   });
 
   it("is not answered with a state whose lease is over because this process was stopped", async () => {
@@ -67,23 +67,23 @@ describe("a wait", () => {
 
   it("is withdrawn when its time is over", async () => {
     const { engine, waits } = openWaits();
-    const answer = waits.submit(poll, { waitMs: 1000, signal: never });
+    const response = waits.submit(poll, { waitMs: 1000, signal: never });
     await vi.advanceTimersByTimeAsync(999);
     expect(engine.machine.demandCount).toBe(1);
     await vi.advanceTimersByTimeAsync(1);
-    expect(await kindOf(answer)).toBe("parked");
+    expect(await kindOf(response)).toBe("parked");
     expect(engine.machine.demandCount).toBe(0);
   });
 
   it("gets a result that arrives while it is being withdrawn", async () => {
     const { engine, waits } = openWaits();
-    const answer = waits.submit(poll, { waitMs: 1000, signal: never });
+    const response = waits.submit(poll, { waitMs: 1000, signal: never });
     await settled();
     engine.instant = false;
     void engine.submit(create("a"));
     await vi.advanceTimersByTimeAsync(1000);
     engine.commit();
-    expect(await kindOf(answer)).toBe("handOuts");
+    expect(await kindOf(response)).toBe("handOuts");
     expect(statusOf(engine, "a")).toBe("running");
   });
 
@@ -92,11 +92,11 @@ describe("a wait", () => {
     ["recv", (ref: Ref) => select("recv", ref), "timeout"],
   ] as const)("of kind %s that cannot be withdrawn is withdrawn later", async (_, build, end) => {
     const { engine, waits } = openWaits();
-    const answer = kindOf(waits.submit<Waitable>(build, { waitMs: 1000, signal: never }));
+    const response = kindOf(waits.submit<Waitable>(build, { waitMs: 1000, signal: never }));
     await settled();
     engine.outage = new SlctError("no_leader", "gone");
     await vi.advanceTimersByTimeAsync(1000);
-    expect(await answer).toBe(end);
+    expect(await response).toBe(end);
     await vi.advanceTimersByTimeAsync(2000);
     engine.outage = undefined;
     await vi.advanceTimersByTimeAsync(500);
@@ -107,23 +107,23 @@ describe("a wait", () => {
 
   it("gets a value that arrives before its withdrawal fails", async () => {
     const { engine, waits } = openWaits();
-    const answer = waits.submit((ref) => select("recv", ref), { waitMs: 1000, signal: never });
+    const response = waits.submit((ref) => select("recv", ref), { waitMs: 1000, signal: never });
     await settled();
     engine.instant = false;
     await vi.advanceTimersByTimeAsync(1000);
     engine.instant = true;
     expect((await engine.submit(select("send"))).outcome.ok).toBe(true);
     engine.lose("timeout");
-    expect(await kindOf(answer)).toBe("result");
+    expect(await kindOf(response)).toBe("result");
   });
 
   it("gives back a state that arrives after its end", async () => {
     const { engine, waits } = openWaits();
-    const answer = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
+    const response = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
     await settled();
     engine.outage = new SlctError("timeout", "slow");
     await vi.advanceTimersByTimeAsync(1000);
-    expect(await answer).toBe("parked");
+    expect(await response).toBe("parked");
     engine.outage = undefined;
     await engine.submit(create("a"));
     await settled();
@@ -135,10 +135,10 @@ describe("a wait", () => {
 it("waits with the same Request-Id get the same result", async () => {
   const { engine, waits } = openWaits();
   const recv = (ref: Ref) => select("recv", ref, "r");
-  const answers = [1, 2].map(() => kindOf(waits.submit(recv, { waitMs: 1000, signal: never })));
+  const responses = [1, 2].map(() => kindOf(waits.submit(recv, { waitMs: 1000, signal: never })));
   await settled();
   await engine.submit(select("send"));
-  expect(await Promise.all(answers)).toEqual(["result", "result"]);
+  expect(await Promise.all(responses)).toEqual(["result", "result"]);
   expect(engine.get(keys.chan("c"))).toBeUndefined();
 });
 
@@ -147,14 +147,14 @@ describe("a client that goes away", () => {
     const { engine, waits } = openWaits();
     const gone = new AbortController();
     engine.instant = false;
-    const answer = kindOf(waits.submit(poll, { waitMs: 1000, signal: gone.signal }));
+    const response = kindOf(waits.submit(poll, { waitMs: 1000, signal: gone.signal }));
     if (when === "before") gone.abort();
     engine.commit();
     await settled();
     if (when === "while") gone.abort();
     await settled();
     engine.commit();
-    expect(await answer).toBe("parked");
+    expect(await response).toBe("parked");
     expect([engine.machine.demandCount, vi.getTimerCount()]).toEqual([0, 0]);
   });
 
@@ -163,12 +163,12 @@ describe("a client that goes away", () => {
     const gone = new AbortController();
     engine.instant = false;
     if (when === "at once") void engine.submit(create("a"));
-    const answer = waits.submit(poll, { waitMs: 1000, signal: gone.signal });
+    const response = waits.submit(poll, { waitMs: 1000, signal: gone.signal });
     if (when === "later") void engine.submit(create("a"));
     gone.abort();
     engine.instant = true;
     engine.commit();
-    await answer;
+    await response;
     await settled();
     expect(statusOf(engine, "a")).toBe("pending");
   });
@@ -240,20 +240,20 @@ describe("a node that was forgotten", () => {
 
   it("ends its waits without another entry", async () => {
     const { engine, waits } = openWaits();
-    const answer = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
+    const response = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
     await settled();
     await engine.submit(forget);
-    expect(await answer).toBe("parked");
+    expect(await response).toBe("parked");
     expect(engine.commands.map(({ kind }) => kind)).toEqual(["demand", "forget"]);
   });
 
   it("ends a wait whose entry came after the removal of the node", async () => {
     const { engine, waits } = openWaits();
     engine.instant = false;
-    const answer = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
+    const response = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
     engine.commit();
     waits.onForgotten(engine.index);
-    expect(await answer).toBe("parked");
+    expect(await response).toBe("parked");
     expect(engine.commands.map(({ kind }) => kind)).toEqual(["demand"]);
   });
 
@@ -261,14 +261,14 @@ describe("a node that was forgotten", () => {
     const { engine, waits } = openWaits();
     engine.instant = false;
     if (behind) void engine.submit(forget);
-    const answer = waits.submit((ref) => select("recv", ref), { waitMs: 1000, signal: never });
+    const response = waits.submit((ref) => select("recv", ref), { waitMs: 1000, signal: never });
     if (!behind) void engine.submit(forget);
     engine.commit();
     await settled();
     engine.instant = true;
     const sent = await engine.submit(select("send"));
     expect(sent.outcome.ok).toBe(behind);
-    expect(await kindOf(answer)).toBe(behind ? "result" : "parked");
+    expect(await kindOf(response)).toBe(behind ? "result" : "parked");
   });
 });
 

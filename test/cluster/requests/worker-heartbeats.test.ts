@@ -1,14 +1,14 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { newestVersion } from "../../../protocol/frozen/features.js";
-import { Pulses, watchedMax } from "../../../cluster/requests/worker-heartbeats.js";
+import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/worker-heartbeats.js";
 import { SlctError } from "../../../protocol/errors.js";
-import type { Pulse } from "../../../protocol/worker-heartbeat.js";
+import type { WorkerHeartbeat } from "../../../protocol/worker-heartbeat.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
 import { Engine } from "../engine.js";
 
-const w: Pulse = { worker: "w", prefixes: [""] };
+const w: WorkerHeartbeat = { worker: "w", prefixes: [""] };
 const [ofA, ofB] = [
   { ...w, prefixes: ["a/"] },
   { ...w, prefixes: ["b/"] },
@@ -18,7 +18,7 @@ const [ofA, ofB] = [
 function open(version = newestVersion, first = w) {
   const engine = new Engine(version);
   const world = { readMs: 0, told: [] as string[], errors: 0 };
-  const pulses = new Pulses({
+  const workerHeartbeats = new WorkerHeartbeats({
     store: { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
     time: { nowMs: () => engine.nowMs },
     tell: (told) => world.told.push(...told.map(({ worker }) => worker)),
@@ -39,39 +39,45 @@ function open(version = newestVersion, first = w) {
   const after = async (ms: number) => {
     for (let left = ms; left > 0; left -= 50) {
       engine.nowMs += 50;
-      pulses.sweep();
+      workerHeartbeats.sweep();
       await turn();
     }
     return ids.filter((id) => ((engine.get(keys.state(id)) as State).lock?.untilMs ?? 0) <= engine.nowMs);
   };
-  pulses.hear(first);
-  return { engine, pulses, world, hold, after };
+  workerHeartbeats.hear(first);
+  return { engine, pulses: workerHeartbeats, world, hold, after };
 }
 
 test("a worker loses its leases 3.5 s after its last pulse", async () => {
-  const { pulses, world, after } = open();
+  const { pulses: workerHeartbeats, world, after } = open();
   expect(await after(3000)).toEqual([]);
-  pulses.hear(w);
+  workerHeartbeats.hear(w);
   expect(await after(3200)).toEqual([]);
   expect(await after(300)).toEqual(["a/1", "b/1"]);
   expect(world).toMatchObject({ told: ["w", "w"], errors: 0 });
 });
 
 test("or 2 s after it, if the connection of that pulse was closed", async () => {
-  const { pulses, after } = open();
+  const { pulses: workerHeartbeats, after } = open();
   expect(await after(500)).toEqual([]);
-  pulses.onHangUp(w);
+  workerHeartbeats.onHangUp(w);
   expect(await after(1200)).toEqual([]);
   expect(await after(300)).toEqual(["a/1", "b/1"]);
 });
 
-test.each<[string, (pulses: Pulses) => unknown]>([
-  ["a pulse after it", (pulses) => (pulses.onHangUp(w), pulses.hear(w))],
-  ["a pulse elsewhere after it", (pulses) => (pulses.onHangUp(w), pulses.onHeardElsewhere([w]))],
-  ["a pulse elsewhere before it", (pulses) => (pulses.onHeardElsewhere([w]), pulses.onHangUp(w))],
+test.each<[string, (workerHeartbeats: WorkerHeartbeats) => unknown]>([
+  ["a pulse after it", (workerHeartbeats) => (workerHeartbeats.onHangUp(w), workerHeartbeats.hear(w))],
+  [
+    "a pulse elsewhere after it",
+    (workerHeartbeats) => (workerHeartbeats.onHangUp(w), workerHeartbeats.onHeardElsewhere([w])),
+  ],
+  [
+    "a pulse elsewhere before it",
+    (workerHeartbeats) => (workerHeartbeats.onHeardElsewhere([w]), workerHeartbeats.onHangUp(w)),
+  ],
 ])("a closed connection means nothing with %s", async (_, happen) => {
-  const { pulses, after } = open();
-  happen(pulses);
+  const { pulses: workerHeartbeats, after } = open();
+  happen(workerHeartbeats);
   expect(await after(3200)).toEqual([]);
 });
 
@@ -88,31 +94,34 @@ test("but only those that the token of the pulse may write", async () => {
   expect(await after(3500)).toEqual(["b/1"]);
 });
 
-describe.for<[string, (pulses: Pulses, pulse: Pulse) => void]>([
-  ["here", (pulses, pulse) => pulses.hear(pulse)],
-  ["at another node", (pulses, pulse) => pulses.onHeardElsewhere([pulse])],
+describe.for<[string, (workerHeartbeats: WorkerHeartbeats, workerHeartbeat: WorkerHeartbeat) => void]>([
+  ["here", (workerHeartbeats, workerHeartbeat) => workerHeartbeats.hear(workerHeartbeat)],
+  ["at another node", (workerHeartbeats, workerHeartbeat) => workerHeartbeats.onHeardElsewhere([workerHeartbeat])],
 ])("pulses of the same name with another token, %s,", ([, hear]) => {
-  test.for<[string, Pulse, Pulse, string[]]>([
+  test.for<[string, WorkerHeartbeat, WorkerHeartbeat, string[]]>([
     ["do not keep the leases of a dead worker of another team", ofB, ofA, ["b/1"]],
     ["keep their own when a worker with a wider token dies", w, ofA, ["b/1"]],
     ["keep all that they may hold", ofB, w, []],
   ])("%s", async ([, dead, alive, ended]) => {
-    const { pulses, after } = open(newestVersion, dead);
-    for (let seconds = 0; seconds < 6; seconds++) await after(1000).then(() => hear(pulses, alive));
+    const { pulses: workerHeartbeats, after } = open(newestVersion, dead);
+    for (let seconds = 0; seconds < 6; seconds++) await after(1000).then(() => hear(workerHeartbeats, alive));
     expect(await after(0)).toEqual(ended);
   });
 });
 
 test("a closed connection counts only for the token of its pulses", async () => {
-  const { pulses, after } = open(newestVersion, ofB);
-  pulses.hear(ofA);
-  pulses.onHangUp(ofA);
+  const { pulses: workerHeartbeats, after } = open(newestVersion, ofB);
+  workerHeartbeats.hear(ofA);
+  workerHeartbeats.onHangUp(ofA);
   expect(await after(2500)).toEqual(["a/1"]);
 });
 
 test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
-  ["its pulses go to another node", ({ pulses }) => [1, 2].forEach(() => pulses.onHeardElsewhere([w]))],
-  ["this node stops", ({ pulses }) => pulses.close()],
+  [
+    "its pulses go to another node",
+    ({ pulses: workerHeartbeats }) => [1, 2].forEach(() => workerHeartbeats.onHeardElsewhere([w])),
+  ],
+  ["this node stops", ({ pulses: workerHeartbeats }) => workerHeartbeats.close()],
   ["the leader answers late", ({ world }) => (world.readMs = 1500)],
 ])("it keeps them if %s", async (_, happen) => {
   const opened = open();
@@ -121,9 +130,9 @@ test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
 });
 
 test("a single pulse at another node, which may be a late one, does not end the watch", async () => {
-  const { pulses, after } = open();
+  const { pulses: workerHeartbeats, after } = open();
   await after(1000);
-  pulses.onHeardElsewhere([w]);
+  workerHeartbeats.onHeardElsewhere([w]);
   expect([await after(3200), await after(300)]).toEqual([[], ["a/1", "b/1"]]);
 });
 
@@ -147,10 +156,10 @@ test("under cluster version 1 no frame is sent", async () => {
 });
 
 test("workers beyond the limit are refused until silent ones are forgotten", async () => {
-  const { pulses, after } = open();
-  for (let n = 1; n < watchedMax; n++) pulses.hear({ ...w, worker: `w${n}` });
-  pulses.hear(w);
-  expect(() => pulses.hear({ ...w, worker: "new" })).toThrow(/watches 10000 workers/);
+  const { pulses: workerHeartbeats, after } = open();
+  for (let n = 1; n < watchedMax; n++) workerHeartbeats.hear({ ...w, worker: `w${n}` });
+  workerHeartbeats.hear(w);
+  expect(() => workerHeartbeats.hear({ ...w, worker: "new" })).toThrow(/watches 10000 workers/);
   await after(3500);
-  expect(() => pulses.hear({ ...w, worker: "new" })).not.toThrow();
+  expect(() => workerHeartbeats.hear({ ...w, worker: "new" })).not.toThrow();
 });

@@ -4,16 +4,16 @@
  */
 import { afterAll, beforeAll } from "vitest";
 import { aimAt } from "../../api/behaviour/client.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import "../../api/behaviour/suites.js";
 
 /** Low limits, so that the suites reach the last attempt and the request timeout within seconds. */
 const attemptsMax = 3;
 const flags = ["--attempts-max", String(attemptsMax), "--request-timeout-ms", "2000"];
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, flags);
+  cluster = await ProcessCluster.open(3, flags);
   const urls = cluster.ids.map((id) => cluster.member(id).api);
   let requests = 0;
   aimAt(() => ({ url: urls[requests++ % urls.length] ?? "", attemptsMax }));

@@ -13,7 +13,7 @@ import { pathRows } from "../../api/rows/paths.js";
 import { rowsOf, type Row, type Service } from "../../api/rows/service.js";
 import { head } from "../../cluster/peers/peer-dialer.js";
 import { damaged, garbage, sendUntilClosed } from "../garbage.js";
-import { isAlive, TestCluster } from "../harness.js";
+import { isAlive, ProcessCluster } from "../harness.js";
 import { agreedHash } from "../replicas.js";
 import { clusterFile, gauge, logged, residentMiB } from "../vitals.js";
 
@@ -26,7 +26,7 @@ const growthMiBMax = 64;
 /** Requests before the first measurement of memory, so that code is compiled and buffers are allocated. */
 const warmUp = 2000;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let before: readonly Vitals[];
 let residentBefore: Readonly<Record<string, number>>;
 let services: readonly Service[];
@@ -40,7 +40,7 @@ interface Vitals {
 }
 
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, flags);
+  cluster = await ProcessCluster.open(3, flags);
   services = cluster.ids.map(serviceOf);
   for (let n = 0; n < warmUp; n += 20) await Promise.all(Array.from({ length: 20 }, () => works(next())));
   residentBefore = residents();

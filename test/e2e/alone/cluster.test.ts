@@ -7,16 +7,16 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startCluster } from "../../../scripts/cluster-child.js";
-import { isAlive, TestCluster, waitFor } from "../harness.js";
+import { isAlive, ProcessCluster, waitFor } from "../harness.js";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "../../..");
 const mainFile = join(root, "dist", "src", "main.js");
 
 describe("three nodes", () => {
-  let cluster: TestCluster;
+  let cluster: ProcessCluster;
   beforeAll(async () => {
-    cluster = await TestCluster.open(3);
+    cluster = await ProcessCluster.open(3);
   });
   afterAll(() => cluster.close());
 
@@ -89,7 +89,7 @@ describe("three nodes", () => {
 
 describe("one node", () => {
   test("a waiting poll is answered when the node stops, and the node exits with 0 within 5 s", async () => {
-    const cluster = await TestCluster.open(1);
+    const cluster = await ProcessCluster.open(1);
     try {
       const poll = cluster.call("/state/poll?wait=60", { once: true });
       await waitFor("the parked poll", async () => {
@@ -109,7 +109,7 @@ describe("one node", () => {
   });
 
   test("nodes end when their script ends, even if it is killed", async () => {
-    const cluster = await TestCluster.open(1);
+    const cluster = await ProcessCluster.open(1);
     try {
       const script = await cluster.stopAll().then(() => cluster.startAll());
       const { pid } = cluster.member("n1");
@@ -121,7 +121,7 @@ describe("one node", () => {
   });
 
   test("the script and its node end when the parent process is killed", async () => {
-    const cluster = await TestCluster.open(1);
+    const cluster = await ProcessCluster.open(1);
     try {
       await cluster.stopAll();
       const script = join(root, "dist", "scripts", "cluster.js");

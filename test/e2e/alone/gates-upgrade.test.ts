@@ -11,7 +11,7 @@ import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { releases } from "../../sdk/releases.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { agreedHash } from "../replicas.js";
 
 const waiting = Number(process.env["WAITING_RUNS"] ?? 40);
@@ -23,7 +23,7 @@ const flags = ["--drain-ms", "0", "--election-timeout-ms", "1500"];
 const oldNode = join(import.meta.dirname, "../../released/0.3.0/build/src/main.js");
 
 test("no limit is exceeded, and no run is lost", { timeout: 3 * withinMs }, async () => {
-  const cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-gates-")), await freeRun(3), 3);
+  const cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-gates-")), await freeRun(3), 3);
   onTestFinished(() => cluster.close());
   await openCluster(cluster.dir, { nodes: 3, port: cluster.port });
   await Promise.all(ids.map((id) => cluster.startBuild(id, oldNode, flags)));

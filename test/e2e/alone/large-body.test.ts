@@ -1,12 +1,12 @@
 /** The options allow a very large body. Such a request is written or refused, and later writes work in both cases. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 
 const mebibyte = 1024 * 1024;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, ["--body-bytes-max", String(64 * mebibyte)]);
+  cluster = await ProcessCluster.open(3, ["--body-bytes-max", String(64 * mebibyte)]);
 });
 afterAll(() => cluster.close());
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { Load } from "../load.js";
 import { agreedHash } from "../replicas.js";
 import { gauge } from "../vitals.js";
@@ -28,11 +28,11 @@ interface Cluster {
   readonly Changing: boolean;
 }
 
-async function shown(of: TestCluster, node?: string): Promise<Cluster> {
+async function shown(of: ProcessCluster, node?: string): Promise<Cluster> {
   return (await of.call<Cluster>("/cluster", node === undefined ? {} : { node, once: true })).body;
 }
 
-async function votes(of: TestCluster, id: string): Promise<void> {
+async function votes(of: ProcessCluster, id: string): Promise<void> {
   await waitFor(`${id} to vote`, async () => {
     const { Nodes, Changing } = await shown(of, id);
     return !Changing && Nodes.find(({ ID }) => ID === id)?.Voter;
@@ -40,7 +40,7 @@ async function votes(of: TestCluster, id: string): Promise<void> {
 }
 
 /** Stops the load, prints its figures, and checks that no write is lost. */
-async function settle(of: TestCluster, load: Load): Promise<void> {
+async function settle(of: ProcessCluster, load: Load): Promise<void> {
   const { count, healedMs, failures } = await load.stop();
   const [longest = 0] = healedMs;
   const gap = Math.round(load.longestGapMs(0));
@@ -60,9 +60,9 @@ async function progress(load: Load, writes = 20): Promise<void> {
 }
 
 describe("the members of one cluster", () => {
-  let cluster: TestCluster;
+  let cluster: ProcessCluster;
   beforeAll(async () => {
-    cluster = await TestCluster.open(3);
+    cluster = await ProcessCluster.open(3);
   });
   afterAll(() => cluster.close());
 
@@ -199,7 +199,7 @@ describe("the members of one cluster", () => {
 });
 
 test("a node with an older copy of its directory is refused, also after all nodes have restarted", async () => {
-  const cluster = await TestCluster.open(3);
+  const cluster = await ProcessCluster.open(3);
   const [current, copy] = ["n3", "copy"].map((name) => join(cluster.dir, name)) as [string, string];
   const write = async (id: string) => {
     const { status, headers } = await cluster.call(`/state/${id}`, { method: "PUT", body: { Selects: [] } });
@@ -232,7 +232,7 @@ test("a node with an older copy of its directory is refused, also after all node
 
 test("a new node gets a snapshot when the log no longer has all entries", async () => {
   const flags = ["--log-segment-bytes", "1048576", "--log-tail-bytes", "0", "--overlay-bytes-max", "1048576"];
-  const cluster = await TestCluster.open(1, flags);
+  const cluster = await ProcessCluster.open(1, flags);
   try {
     const filling = "x".repeat(100_000);
     for (let n = 0; n < 100; n++)

@@ -10,7 +10,7 @@ import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { cleanUp } from "../../cluster/cleanup.js";
 import { exchange, head, hello } from "../../cluster/peers/peer-dialer.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { Load } from "../load.js";
 
 const released = join(import.meta.dirname, "../../released/0.1.0/build/src/main.js");
@@ -22,9 +22,9 @@ const isAway = /ECONNREFUSED|ECONNRESET|UND_ERR_SOCKET/;
 const readings = (id: string) =>
   readFileSync(join(cluster.dir, id, "node.log"), "utf8").split("--peer-key-file was read again").length - 1;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-peer-tls-")), await freeRun(3), 3);
+  cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-peer-tls-")), await freeRun(3), 3);
   await openCluster(cluster.dir, { nodes: 3, port: cluster.port });
   await Promise.all(ids.map((id) => cluster.startBuild(id, released)));
 });

@@ -15,7 +15,7 @@ import type { WorkersOut } from "../../../protocol/runs.js";
 import { clusterScript } from "../../../scripts/cluster-child.js";
 import { shellVariables } from "../cli/command.js";
 import { atPort, runAll } from "../console.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { needs } from "../../needs.js";
 import { builtFile } from "../../../src/cli/local/project.js";
 
@@ -30,15 +30,15 @@ const [, program = ""] = /```ts\n([\s\S]*?)```/.exec(read("README.md")) ?? [];
 test.runIf(needs("bash", "curl")).each(["docs/api/reference.md", "docs/operations.md"])(
   "the commands of %s print what it shows",
   async (page) => {
-    const cluster = await TestCluster.open(3);
+    const cluster = await ProcessCluster.open(3);
     onTestFinished(() => cluster.close());
     await checkPage(page, cluster);
   },
 );
 
 describe("examples/hello.ts", () => {
-  let cluster: TestCluster;
-  beforeAll(async () => void (cluster = await TestCluster.open(3)));
+  let cluster: ProcessCluster;
+  beforeAll(async () => void (cluster = await ProcessCluster.open(3)));
   afterAll(() => cluster.close());
 
   test.runIf(needs("bash", "curl"))(
@@ -73,7 +73,7 @@ describe("examples/hello.ts", () => {
   });
 });
 
-async function checkPage(page: string, cluster: TestCluster): Promise<void> {
+async function checkPage(page: string, cluster: ProcessCluster): Promise<void> {
   const steps = stepsOf(read(page));
   expect(steps.length).toBeGreaterThan(1);
   const dir = mkdtempSync(join(tmpdir(), "slct-page-"));
@@ -85,7 +85,7 @@ async function checkPage(page: string, cluster: TestCluster): Promise<void> {
 }
 
 /** The program imports the package by its name, so its file must be inside the package. */
-function fileOf(source: string, cluster: TestCluster): string {
+function fileOf(source: string, cluster: ProcessCluster): string {
   const place = mkdtempSync(join(import.meta.dirname, "../../../dist/readme-"));
   onTestFinished(() => rmSync(place, { recursive: true, force: true }));
   const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
@@ -119,7 +119,7 @@ function withLock(command: string): string {
 }
 
 /** Replaces the ports and the directory of `npm start`, which the pages use, by those of the test. */
-function here(text: string, cluster: TestCluster): string {
+function here(text: string, cluster: ProcessCluster): string {
   const { dir, port } = cluster;
   return atPort(text, port)
     .replace("npx slct", "slct")

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createClient, type Fetch } from "../../../sdk/client.js";
 import { process as workflow, worker } from "../../../sdk/sdk.js";
-import { unless } from "../../../sdk/values/errors.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { needs } from "../../needs.js";
 import { waitFor } from "../harness.js";
 import { effectsOf, expectAllTicks } from "../released/effects.js";
@@ -60,7 +60,7 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
       await today.ask("unschedule");
       const left = await statesForNewWorkers();
       for (const id of left.match(/slct\.limit.+/g) ?? [])
-        await client.deleteState(id, { force: true }).catch(unless("not_found"));
+        await client.deleteState(id, { force: true }).catch(ignoring("not_found"));
       return left;
     };
     await expect.poll(clear, { timeout: 60_000 }).toBe("");
@@ -92,8 +92,8 @@ describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () =>
       const [headers, body] = [new Headers(init.headers), typeof init.body === "string" ? init.body : ""];
       const isCheckpoint = headers.has("if-match") && !headers.has("request-id");
       const isSignal = url.includes("/select") && body.includes('"Make"');
-      const answer = await fetch(url, init);
-      if (!(isCheckpoint || isSignal) || !answer.ok || seen.has(body)) return answer;
+      const response = await fetch(url, init);
+      if (!(isCheckpoint || isSignal) || !response.ok || seen.has(body)) return response;
       seen.add(body);
       if (isCheckpoint) for (const late of checkpoints.splice(0, 1, send)) lateStatuses.add((await late()).status);
       throw new TypeError("the answer is lost");

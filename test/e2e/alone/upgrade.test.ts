@@ -10,7 +10,7 @@ import { defaultVersion } from "../../../protocol/frozen/features.js";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { Load } from "../load.js";
 import { agreedHash } from "../replicas.js";
 
@@ -26,9 +26,9 @@ const gapMsMax = 5000;
 /** A node takes the test for a load balancer, because it polls `/readyz`. It would wait 7 s after SIGTERM. */
 const noDrain = ["--drain-ms", "0"];
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-upgrade-")), await freeRun(3), 3);
+  cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-upgrade-")), await freeRun(3), 3);
   await openCluster(cluster.dir, { nodes: 3, port: cluster.port });
   await Promise.all(ids.map((id) => cluster.startBuild(id, released)));
 });

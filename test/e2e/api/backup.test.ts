@@ -30,9 +30,9 @@ describe("a backup", () => {
   /** The answer, its body not read. */
   async function ask(path = "/cluster/backup"): Promise<IncomingMessage> {
     const asked = get(`${server.url}${path}`, { agent: false });
-    const [answer] = (await once(asked, "response")) as [IncomingMessage];
-    answer.on("error", () => undefined);
-    return answer;
+    const [response] = (await once(asked, "response")) as [IncomingMessage];
+    response.on("error", () => undefined);
+    return response;
   }
 
   async function partsOf(bytes: AsyncIterable<Uint8Array>): Promise<ArchivePart[]> {
@@ -46,16 +46,16 @@ describe("a backup", () => {
 
   test("an archive of everything, with its index and a name for a file", async () => {
     await fill(100, 1000);
-    const answer = await ask();
-    expect(answer.statusCode).toBe(200);
-    expect(answer.headers).toMatchObject({
+    const response = await ask();
+    expect(response.statusCode).toBe(200);
+    expect(response.headers).toMatchObject({
       "content-type": "application/octet-stream",
       "content-disposition": 'attachment; filename="memory-101.slctarc"',
       "slct-index": "101",
       "slct-cluster-version": `${defaultVersion}`,
       "cache-control": "no-store",
     });
-    const parts = await partsOf(answer);
+    const parts = await partsOf(response);
     expect(parts[0]).toMatchObject({ kind: "header", header: { clusterId: "memory", index: 101, term: 1 } });
     const names = parts.flatMap((part) => (part.kind === "records" ? part.records.map(([key]) => key) : []));
     expect(names.filter((key) => key.startsWith(keys.state("")))).toHaveLength(100);
@@ -64,9 +64,9 @@ describe("a backup", () => {
 
   test("what is written meanwhile is not in it", async () => {
     await fill(much.states, much.bytes);
-    const answer = await ask();
+    const response = await ask();
     await server.node.submit({ kind: "put", id: "later", digest: "later", selects: [] });
-    const parts = await partsOf(answer);
+    const parts = await partsOf(response);
     const names = parts.flatMap((part) => (part.kind === "records" ? part.records.map(([key]) => key) : []));
     expect(names).not.toContain(keys.state("later"));
   });
@@ -92,21 +92,21 @@ describe("a backup", () => {
     // All of these are given up; as many as there may be come through.
     let whole = 0;
     while (whole < backupsMax) {
-      const answer = await ask();
-      if (answer.statusCode === 200) {
-        await partsOf(answer);
+      const response = await ask();
+      if (response.statusCode === 200) {
+        await partsOf(response);
         whole++;
       } else {
-        answer.destroy();
+        response.destroy();
       }
     }
   });
 
   test("a node that ends breaks off: the archive is not whole, and the connection says so", async () => {
     await fill(much.states, much.bytes);
-    const answer = await ask();
+    const response = await ask();
     server.node.close();
-    await expect(partsOf(answer)).rejects.toThrow(/aborted|cut off/);
+    await expect(partsOf(response)).rejects.toThrow(/aborted|cut off/);
     expectProblem(await http.get("/cluster/backup"), 503, "no_leader");
   });
 

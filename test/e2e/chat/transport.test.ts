@@ -6,21 +6,21 @@ import { chatHandler } from "../../../sdk/ai.js";
 import type { DurableChatTransportOptions } from "../../../sdk/ai/chat.js";
 import { createClient, encrypted, Failure, type Client } from "../../../sdk/client.js";
 import { process as durable, worker } from "../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { gatedAgent, type Gate } from "./gated.js";
 import { approvalOf, openPage, partsOf, type Chat } from "./open-page.js";
 
 const buggy = durable("buggy", { version: 1 }, () => Promise.reject(new TypeError("a secret")));
 const failing = durable("failing", { version: 1 }, () => Promise.reject(new Failure("a secret")));
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let client: Client;
 let running: ReturnType<typeof worker>;
 let events: string[];
 let gate: Gate;
 
 beforeAll(async () => {
-  cluster = await TestCluster.open(1);
+  cluster = await ProcessCluster.open(1);
   const codec = encrypted(new Uint8Array(32), { covers: "all" });
   const options = { endpoints: [cluster.member("n1").api], namespace: "shop", codec };
   client = createClient(options);

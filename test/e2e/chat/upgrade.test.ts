@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { digest, numbered } from "./digest.js";
 import { approvalOf, openPage, partsOf, type Chat } from "./open-page.js";
 import { startWeb, startWorker } from "./programs.js";
@@ -18,7 +18,7 @@ import { sdkOf, type Release } from "./release.js";
 type Piece = "node" | "worker" | "web" | "page";
 
 /** It brings a chat above 4 KiB, from where today's web server stores it as a history. */
-const letter = numbered(5000);
+const storedSignal = numbered(5000);
 const note = "Too long to show: 330002 characters.";
 /** What the model is told of the output of each tool in its own turn. */
 const outputs = { rows: "30000 rows", file: digest(numbered(300_000)) };
@@ -38,8 +38,8 @@ test.each<Piece[]>([
       const lines = ada.map((line) => (typeof line === "string" ? line : line()));
       expect(shop.lastRequest("Ada")).toEqual(lines.slice(0, -1));
     };
-    for (const text of ["Ada", letter]) await say(pages.ada, text, ada);
-    for (const text of ["Bob", letter]) await say(pages.bob, text, bob);
+    for (const text of ["Ada", storedSignal]) await say(pages.ada, text, ada);
+    for (const text of ["Bob", storedSignal]) await say(pages.bob, text, bob);
 
     for (const piece of [...order, undefined]) {
       for (const name of ["rows", "file"] as const) {
@@ -112,7 +112,7 @@ function hasEnded(page: Chat, text: string): boolean {
 /** All pieces begin with 0.3.0. */
 async function openShop() {
   const releases: Record<Piece, Release> = { node: "0.3.0", worker: "0.3.0", web: "0.3.0", page: "0.3.0" };
-  const cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(1), 1);
+  const cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(1), 1);
   onTestFinished(() => cluster.close());
   await openCluster(cluster.dir, { nodes: 1, port: cluster.port });
   await cluster.startBuild("n1", join(import.meta.dirname, "../../released/0.3.0/build/src/main.js"));

@@ -224,7 +224,7 @@ describe.concurrent("a run that waits for something else", () => {
     const other = await client().start(account.of("b").compare, "a");
     await untilWhy("account/a", ({ Waits }) => Waits.some(({ Of }) => Of === 2));
     for (const n of [1, 2]) await client().send("go", n);
-    await untilWhy("account/a", ({ Circle }) => Circle);
+    await untilWhy("account/a", ({ Circle: Deadlock }) => Deadlock);
     await follow("account/a");
     expect(await client().result(other)).toBe(0);
   });
@@ -232,7 +232,7 @@ describe.concurrent("a run that waits for something else", () => {
   test("a circle of channels: send ends it", async () => {
     await begin("ping", (p) => p.recv("pong/1/ball"));
     await begin("pong", (p) => p.recv("ping/1/ball"));
-    await untilWhy("ping/1", ({ Circle }) => Circle);
+    await untilWhy("ping/1", ({ Circle: Deadlock }) => Deadlock);
     await follow("ping/1");
     expect(await client().result("ping/1")).toBe(7);
   });

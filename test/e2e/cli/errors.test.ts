@@ -10,12 +10,12 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { hashOf } from "../../../api/access/tokens.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { program, slct as run } from "./command.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
-let cluster: TestCluster;
-beforeAll(async () => void (cluster = await TestCluster.open(1)));
+let cluster: ProcessCluster;
+beforeAll(async () => void (cluster = await ProcessCluster.open(1)));
 afterAll(async () => {
   await cluster.close();
   rmSync(dir, { recursive: true });

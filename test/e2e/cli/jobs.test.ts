@@ -79,9 +79,9 @@ test.concurrent("which change broke the replay?", async () => {
 
 test.concurrent("where did the time go?", async () => {
   const scan = activity<null, string>("ocr", "scan");
-  const letter = durable("letter", { version: 1 }, (p) => p.call(scan, null, { id: "1" }));
-  deploy({ processes: [letter] });
-  await client().start(letter, null, { id: "1" });
+  const storedSignal = durable("letter", { version: 1 }, (p) => p.call(scan, null, { id: "1" }));
+  deploy({ processes: [storedSignal] });
+  await client().start(storedSignal, null, { id: "1" });
   await until("ocr/1", ({ CreatedAt }) => Date.now() - CreatedAt > 200);
   expect(await outputOf("run show letter/1")).toContain("waiting T ocr/1; T in the queue\n No worker polls for ocr.\n");
   deploy({ activities: [implement(scan, () => "Dear Ada")], name: "py-1" });

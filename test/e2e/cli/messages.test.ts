@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { placeOf } from "../../../src/cli/settings.js";
 import { newToken } from "../../../src/cli/token.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { slct as run } from "./command.js";
 
-let cluster: TestCluster;
-beforeAll(async () => void (cluster = await TestCluster.open(1)));
+let cluster: ProcessCluster;
+beforeAll(async () => void (cluster = await ProcessCluster.open(1)));
 afterAll(() => cluster.close());
 
 const slct = (line: string, input?: string | Uint8Array) =>

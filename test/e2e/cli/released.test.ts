@@ -16,8 +16,8 @@ const main = join(import.meta.dirname, "../../released/0.4.0/build/src/main.js")
 /** @returns the address at which another program reads the test cluster */
 async function serveReads(): Promise<string> {
   const server = createServer((request, response) => {
-    void cluster.fetch(`http://memory${request.url}`, { method: "GET" }).then(async (answer) => {
-      response.writeHead(answer.status, Object.fromEntries(answer.headers)).end(await answer.text());
+    void cluster.fetch(`http://memory${request.url}`, { method: "GET" }).then(async (received) => {
+      response.writeHead(received.status, Object.fromEntries(received.headers)).end(await received.text());
     });
   });
   onTestFinished(() => void server.close());

@@ -3,11 +3,11 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { slct } from "./command.js";
 
 test("labels, counts and priorities outlive a node", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const endpoints = cluster.member("n1").api;
   const client = createClient({ endpoints, namespace: "shop" });

@@ -9,19 +9,19 @@ import { defaultVersion } from "../../../protocol/frozen/features.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { shellVariables, slct, spawnSlct, type Ran } from "./command.js";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 export function useStage(flags: readonly string[] = []) {
-  let cluster: TestCluster;
+  let cluster: ProcessCluster;
   let client: Client;
   let env: Record<string, string>;
   const workers: Worker[] = [];
   const api = () => cluster.member("n1").api;
   beforeAll(async () => {
-    cluster = await TestCluster.open(1, flags);
+    cluster = await ProcessCluster.open(1, flags);
     client = createClient(api());
     env = { ...shellVariables(cluster.dir), SLCT_ENDPOINTS: api() };
     await waitFor("the newest cluster version", async () => (await client.cluster()).ClusterVersion === defaultVersion);

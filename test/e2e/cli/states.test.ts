@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Failure, process as durable, worker, type Worker } from "../../../sdk/sdk.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { program, slct as run } from "./command.js";
 
 const order = durable("order", { version: 1 }, async (p, price: number) => {
@@ -17,11 +17,11 @@ const order = durable("order", { version: 1 }, async (p, price: number) => {
 });
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let running: Worker;
 let endpoints: string;
 beforeAll(async () => {
-  cluster = await TestCluster.open(1);
+  cluster = await ProcessCluster.open(1);
   endpoints = cluster.member("n1").api;
   running = worker({ processes: [order], endpoints });
 });

@@ -2,13 +2,13 @@
  * `slct select`, `send`, `recv` and `close` in scripts and pipes, against three nodes of which one dies.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { slct as run, spawnSlct, type Ran } from "./command.js";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let endpoints: string;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
   endpoints = cluster.ids.map((id) => cluster.member(id).api).join(",");
 });
 afterAll(() => cluster.close());

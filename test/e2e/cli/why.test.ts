@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { object, process as durable, worker, type Worker } from "../../../sdk/sdk.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { slct as run } from "./command.js";
 
 const child = durable("child", { version: 1 }, async (p, { promise }: { promise: string }) => {
@@ -23,11 +23,11 @@ const parent = durable("parent", { version: 1 }, async (p) => {
 const account = object("account", { version: 1 }, { initial: () => 0, handlers: { read: (o) => o.state } });
 const nap = durable("nap", { version: 1 }, (p) => p.sleep("3 days"));
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let running: Worker;
 let client: Client;
 beforeAll(async () => {
-  cluster = await TestCluster.open(1);
+  cluster = await ProcessCluster.open(1);
   const endpoints = cluster.member("n1").api;
   client = createClient({ endpoints, headers: { "Slct-Worker": "desk-2" } });
   running = worker({ processes: [parent, child, nap, ...account.processes], endpoints });
@@ -54,7 +54,7 @@ test("a sleeping process and an idle object are no findings", async () => {
 
 test("a circle of a promise and a result", async () => {
   await client.start(parent, null, { id: "1" });
-  await until("parent/1", ({ Circle }) => Circle);
+  await until("parent/1", ({ Circle: Deadlock }) => Deadlock);
   expect(await outputOf("why", "parent/1")).toContain("parent/1 → child/1 → parent/1");
 });
 

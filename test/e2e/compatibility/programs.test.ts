@@ -11,16 +11,16 @@ import { createClient } from "../../../sdk/client.js";
 import { worker } from "../../../sdk/sdk.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import * as testing from "../../../src/testing/testing.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 import { listOf } from "../../sdk/cluster-fixture.js";
 import { load, play, workflowsOf } from "./build.js";
 
 const released = join(projectDir, "test/released");
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(1);
+  cluster = await ProcessCluster.open(1);
 });
 afterAll(() => cluster.close());
 // The example of tracing registers its provider, and only the first one counts.

@@ -9,7 +9,7 @@ import { inspectArchive } from "../../../cluster/snapshots/restore.js";
 import type { ClusterOut } from "../../../protocol/responses.js";
 import { flipBit } from "../../cluster/backup/site.js";
 import { slct } from "../cli/command.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 
 const root = mkdtempSync(join(tmpdir(), "slct-continuous-"));
 const [folder, keyFile, temporary] = [join(root, "backup"), join(root, "key"), join(root, "tmp")];
@@ -17,7 +17,7 @@ const url = `file:${folder}`;
 const withKey = ["--backup-key-file", keyFile];
 const nodeFlags = (dir: string) => ["--data-dir", join(root, dir), "--id", "m1", "--cluster-id", "new"];
 const members = ["--members", "m1=127.0.0.1:1=http://127.0.0.1:2,m2=127.0.0.1:3=http://127.0.0.1:4"];
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 /** The index and the time of the state `first`. */
 let first: { index: number; at: string };
 
@@ -40,7 +40,7 @@ async function save(id: string) {
 beforeAll(async () => {
   mkdirSync(temporary);
   writeFileSync(keyFile, `${randomBytes(32).toString("base64")}\n`);
-  cluster = await TestCluster.open(1, ["--backup-to", url, "--backup-interval-ms", "50", ...withKey]);
+  cluster = await ProcessCluster.open(1, ["--backup-to", url, "--backup-interval-ms", "50", ...withKey]);
   await save("early");
   first = await save("first");
   await save("second");

@@ -9,7 +9,7 @@ import { createClient, type Client } from "../../../sdk/client.js";
 import { typed, workflow } from "../../../sdk/sdk.js";
 import type { WorkerOptions } from "../../../sdk/worker/options.js";
 import { releases, type Version } from "../../sdk/releases.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 
 const restoreScript = join(import.meta.dirname, "../../../dist/scripts/restore.js");
 const versions = Object.keys(releases) as Version[];
@@ -19,7 +19,7 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} };
 async function openSite() {
   const root = mkdtempSync(join(tmpdir(), "slct-restored-"));
   const file = join(root, "backup");
-  let cluster = await TestCluster.open(1);
+  let cluster = await ProcessCluster.open(1);
   let restores = 0;
   onTestFinished(() => cluster.close().then(() => rmSync(root, { recursive: true, force: true })));
   const endpoints = cluster.member("n1").api;
@@ -35,7 +35,7 @@ async function openSite() {
       const flags = ["--from", file, "--data", dir, "--nodes", "1", "--port", String(port)];
       await promisify(execFile)(process.execPath, [restoreScript, ...flags]);
       await cluster.close();
-      cluster = TestCluster.over(dir, port, 1);
+      cluster = ProcessCluster.over(dir, port, 1);
       await cluster.startAll();
     },
   };

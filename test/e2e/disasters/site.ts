@@ -114,9 +114,9 @@ export class Site {
   async ask(n: number, path: string, init: RequestInit = {}): Promise<number> {
     const authorization = `Bearer ${readFileSync(this.path("admin.token"), "utf8").trim()}`;
     const headers = { authorization, "content-type": "application/json", ...(init.headers as object) };
-    const answer = await fetch(`${this.api(n)}${path}`, { ...init, headers }).catch(() => undefined);
-    await answer?.body?.cancel();
-    return answer?.status ?? 0;
+    const response = await fetch(`${this.api(n)}${path}`, { ...init, headers }).catch(() => undefined);
+    await response?.body?.cancel();
+    return response?.status ?? 0;
   }
 
   put(n: number, id: string): Promise<number> {

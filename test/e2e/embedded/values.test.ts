@@ -10,7 +10,7 @@ import { waitFor } from "../harness.js";
 import { codec } from "../values/report.js";
 import { embedded, newProject } from "./folders.js";
 
-const large = (letter: string) => letter.repeat(300_000);
+const large = (storedSignal: string) => storedSignal.repeat(300_000);
 const valuesIn = (dir: string) => keysIn(readdirSync(dir, { recursive: true }).join());
 
 async function sweep(dir: string): Promise<SweepOut> {

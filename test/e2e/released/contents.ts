@@ -6,7 +6,7 @@
  */
 import { invariant } from "../../../protocol/frozen/invariant.js";
 import { namesOfPeople } from "../../../tools/names.js";
-import type { TestCluster } from "../harness.js";
+import type { ProcessCluster } from "../harness.js";
 
 export const farAhead = "2100-01-01T00:00:00Z";
 
@@ -32,7 +32,7 @@ export const pathOf = (id: string): string => `/state/${encodeURIComponent(id)}`
 export const channelOf = (chan: string): string => `/channel/${encodeURIComponent(chan)}`;
 
 /** Creates the states of one half. */
-export async function writeStates(cluster: TestCluster, half: 0 | 1): Promise<void> {
+export async function writeStates(cluster: ProcessCluster, half: 0 | 1): Promise<void> {
   const middle = Math.floor(states.length / 2);
   const some = half === 0 ? states.slice(0, middle) : states.slice(middle);
   await Promise.all(
@@ -47,7 +47,7 @@ export async function writeStates(cluster: TestCluster, half: 0 | 1): Promise<vo
 }
 
 /** Fills one channel, closes the other, and takes the state that is held. */
-export async function writeOthers(cluster: TestCluster): Promise<void> {
+export async function writeOthers(cluster: ProcessCluster): Promise<void> {
   await write(cluster, "PUT", channelOf(stock.chan), { Buffer: 10 });
   for (const [position, Data] of stock.values.entries()) {
     const isLast = position === stock.values.length - 1;
@@ -70,7 +70,7 @@ export function hasLimits(release: string): boolean {
 export const limited = "limited/";
 
 /** One state holds the only slot of a key, and most of a rate. Others wait for each of them, and for its end. */
-export async function writeLimits(cluster: TestCluster): Promise<void> {
+export async function writeLimits(cluster: ProcessCluster): Promise<void> {
   const put = (name: string, body: object) => write(cluster, "PUT", pathOf(limited + name), body);
   const take = (...Needs: object[]) => [
     { ID: "go", Cases: [{ Op: "take", Needs, Evict: { Chan: `${limited}evict` } }] },
@@ -89,18 +89,18 @@ export async function writeLimits(cluster: TestCluster): Promise<void> {
   await write(cluster, "PUT", `${pathOf(`${limited}paused`)}/pause`, {});
 }
 
-export async function spendRate(cluster: TestCluster): Promise<void> {
+export async function spendRate(cluster: ProcessCluster): Promise<void> {
   const Add = [{ ID: "late", Cases: [{ Op: "time", At: farAhead }] }];
   await write(cluster, "PATCH", pathOf(`${limited}holder`), { Force: true, Spend: ["go"], Add });
 }
 
 async function write(
-  cluster: TestCluster,
+  cluster: ProcessCluster,
   method: string,
   path: string,
   body: object,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const { status, body: answer } = await cluster.call(path, { method, body, headers });
-  invariant(status === 200 || status === 201, `${method} ${path}: ${status} ${JSON.stringify(answer)}`);
+  const { status, body: response } = await cluster.call(path, { method, body, headers });
+  invariant(status === 200 || status === 201, `${method} ${path}: ${status} ${JSON.stringify(response)}`);
 }

@@ -12,7 +12,7 @@ import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { hasLimits, spendRate, writeLimits, writeOthers, writeStates } from "./contents.js";
 
 /** The options allow at most 11 years. The stored data must not expire earlier. */
@@ -20,19 +20,19 @@ const longMs = String(100_000 * 3_600_000);
 const flags = ["--request-memory-ms", longMs, "--retention-ms", longMs, "--log-segment-bytes", String(1024 * 1024)];
 
 /** 0.1.0 cuts keys that are longer than those before them. So the first key that it reads is the longest. */
-async function start(cluster: TestCluster, program: string): Promise<void> {
+async function start(cluster: ProcessCluster, program: string): Promise<void> {
   await cluster.startBuild("n1", program, [...flags, "--id-bytes-max", "4096"]);
   await cluster.call(`/state/${"x".repeat(4000)}`);
 }
 
-async function backUp(cluster: TestCluster): Promise<Buffer> {
-  const answer = await fetch(`${cluster.member("n1").api}/cluster/backup`);
-  return Buffer.from(await answer.arrayBuffer());
+async function backUp(cluster: ProcessCluster): Promise<Buffer> {
+  const response = await fetch(`${cluster.member("n1").api}/cluster/backup`);
+  return Buffer.from(await response.arrayBuffer());
 }
 
 async function make(version: string): Promise<void> {
   const folder = join(projectDir, "test/released", version);
-  const cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-released-")), await freeRun(1), 1);
+  const cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-released-")), await freeRun(1), 1);
   const copy = mkdtempSync(join(tmpdir(), "slct-released-"));
   try {
     await openCluster(cluster.dir, { nodes: 1, port: cluster.port });

@@ -13,7 +13,7 @@ import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { builtFile, projectDir } from "../../../src/cli/local/project.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import type { Command } from "./customer.js";
 import { namespace } from "./shop.js";
 
@@ -37,21 +37,24 @@ const mainOf = (version: Version) =>
   version === "today" ? mainFile : join(projectDir, "test/released", version, "build/src/main.js");
 
 export class Site {
-  readonly cluster: TestCluster;
+  readonly cluster: ProcessCluster;
   readonly #children: ChildProcess[] = [];
   readonly #options: SiteOptions;
   #flags: readonly string[] = [];
   /** What the workers and customers have written to stderr. */
   output = "";
 
-  private constructor(cluster: TestCluster, options: SiteOptions) {
+  private constructor(cluster: ProcessCluster, options: SiteOptions) {
     this.cluster = cluster;
     this.#options = options;
   }
 
   /** No node runs yet. From now on, `fetch` of this process trusts the nodes, and its token is that of an admin. */
   static async open(options: SiteOptions = {}): Promise<Site> {
-    const site = new Site(TestCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3), options);
+    const site = new Site(
+      ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3),
+      options,
+    );
     await site.#configure();
     return site;
   }
@@ -84,10 +87,10 @@ export class Site {
     child.stderr?.on("data", (text) => (this.output += `${role} of ${version}: ${String(text)}`));
     const ended = once(child, "close");
     const fail = () => Promise.reject(new Error(`a ${role} of ${version} has ended`));
-    const answer = async () => void (await Promise.race([once(child, "message"), ended.then(fail)]));
-    await answer();
+    const respond = async () => void (await Promise.race([once(child, "message"), ended.then(fail)]));
+    await respond();
     return {
-      ask: (command) => (child.send(command, () => undefined), answer()),
+      ask: (command) => (child.send(command, () => undefined), respond()),
       stop: async () => (child.kill(), expect(await ended).toEqual([0, null])),
     };
   }

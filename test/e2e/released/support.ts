@@ -18,7 +18,7 @@ type Workflows = ReturnType<typeof workflowsOf>;
 
 const waitMsMax = 120_000;
 /** It brings a chat above 4 KiB, from where today's code stores it as a history. */
-const letter = "x".repeat(5000);
+const storedSignal = "x".repeat(5000);
 
 export async function openSupport(release: Release, endpoints: readonly string[], dir: string) {
   const sdk = await sdkOf(release);
@@ -105,7 +105,7 @@ function chat(client: Client, { chatHandler, DurableChatTransport: Transport }: 
     const id = newId("prompt of 1", "refund", "prompt of 3", "prompt of 5");
     const fetch = (url: string, init: RequestInit) => handle(new Request(url, init), id);
     const page = await openPage(id, { api: "http://127.0.0.1/chat", fetch }, { Transport });
-    await page.sendMessage({ text: letter });
+    await page.sendMessage({ text: storedSignal });
     deepStrictEqual([page.error, partsOf(page).at(-1)], [undefined, "tool-refund approval-requested"]);
     return async () => {
       await page.addToolApprovalResponse({ id: approvalOf(page), approved: true });
@@ -113,7 +113,7 @@ function chat(client: Client, { chatHandler, DurableChatTransport: Transport }: 
       await page.sendMessage({ text: "Thanks" });
       deepStrictEqual(
         [page.error, ...partsOf(page)],
-        [undefined, letter, "tool-refund output-available", "Done.", "Thanks", "Done."],
+        [undefined, storedSignal, "tool-refund output-available", "Done.", "Thanks", "Done."],
       );
     };
   };

@@ -1,12 +1,12 @@
 /** Operators can see the channels that pile up. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 import { gauge } from "../vitals.js";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(1);
+  cluster = await ProcessCluster.open(1);
 });
 afterAll(() => cluster.close());
 

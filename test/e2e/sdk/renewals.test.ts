@@ -17,13 +17,13 @@ import { createClient } from "../../../sdk/client.js";
 import { check } from "../../../sdk/sdk.js";
 import { builtFile, projectDir } from "../../../src/cli/local/project.js";
 import { slct } from "../cli/command.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 
 const deployments = { v2, v3, rollback, clean };
 const built = (name: string) => builtFile(`examples/renewals/${name}.js`);
 
 test("three versions, a rollback and a cleanup charge each cycle once", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const { api } = cluster.member(await cluster.leader());
   const client = createClient(api);

@@ -8,7 +8,7 @@ import { afterEach, expect, test } from "vitest";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable, worker, type Worker } from "../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../harness.js";
+import { ProcessCluster, waitFor } from "../harness.js";
 
 const devScript = join(import.meta.dirname, "../../../dist/scripts/dev.js");
 const resultWithinMs = 60_000;
@@ -48,7 +48,7 @@ test("P2 one command starts the service, and nothing has to be made before it is
 });
 
 test("P1 P4 the service keeps processes, timers and results: in a directory that was empty, over its own death", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   try {
     const endpoints = [cluster.member("n1").api];
     const client = createClient({ endpoints, retry: { timeoutMs: resultWithinMs } });

@@ -8,19 +8,19 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { nodeHandler, process as durable, serve } from "../../../sdk/sdk.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 
 const dist = join(import.meta.dirname, "../../../dist");
 const resultWithinMs = 120_000;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let client: Client;
 let endpoints: string[];
 const servers: Server[] = [];
 
 beforeAll(async () => {
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
   endpoints = cluster.ids.map((id) => cluster.member(id).api);
   client = createClient({ endpoints });
 });

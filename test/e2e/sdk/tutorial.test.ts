@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import ts from "typescript";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { atPort, mask, runAll, tasksOf, withOutputs, type Task } from "../console.js";
-import { TestCluster } from "../harness.js";
+import { ProcessCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 
 const root = join(import.meta.dirname, "../../..");
@@ -56,7 +56,7 @@ test.runIf(needs("bash", "curl"))(
   "the commands of the tutorial print what it shows",
   { timeout: 300_000 },
   async () => {
-    const cluster = await TestCluster.open(3);
+    const cluster = await ProcessCluster.open(3);
     try {
       const shop = join(dir, "shop");
       const temporary = join(dir, "tmp");

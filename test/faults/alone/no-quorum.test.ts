@@ -4,7 +4,7 @@
  * back.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isAlive, TestCluster, waitFor } from "../../e2e/harness.js";
+import { isAlive, ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { Ledger } from "../../e2e/ledger.js";
 import { agreedHash } from "../../e2e/replicas.js";
 import { gauge, residentMiB } from "../../e2e/vitals.js";
@@ -28,9 +28,9 @@ interface Problem {
   readonly code?: string;
 }
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, flags);
+  cluster = await ProcessCluster.open(3, flags);
 });
 afterAll(() => cluster.close());
 
@@ -116,7 +116,7 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
 
   test(`${requests} requests at once are refused in bounded memory, and nothing is left open`, async () => {
     const before = residentMiB(cluster, survivor);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: requests / 4 }, () => [
         ledger.write(survivor, 4096),
         refusalOf("GET", "/state/x"),
@@ -124,7 +124,7 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
         refusalOf("POST", "/channel/c/recv?wait=30"),
       ]).flat(),
     );
-    expect(answers.filter(({ code }) => code !== "no_leader")).toEqual([]);
+    expect(responses.filter(({ code }) => code !== "no_leader")).toEqual([]);
     const growth = residentMiB(cluster, survivor) - before;
     console.log(`${left} left: ${requests} at once, ${growth.toFixed(0)} MiB more`);
     expect(growth).toBeLessThan(growthMiBMax);
@@ -171,8 +171,8 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
 
   async function refusalOf(method: string, path: string) {
     const body = method === "POST" || method === "PUT" ? bodyOf(path) : undefined;
-    const answer = await cluster.call<Problem>(path, { method, node: survivor, once: true, body });
-    return { status: answer.status, code: answer.body.code, retryAfter: answer.headers.get("retry-after") };
+    const response = await cluster.call<Problem>(path, { method, node: survivor, once: true, body });
+    return { status: response.status, code: response.body.code, retryAfter: response.headers.get("retry-after") };
   }
 
   /** Writers at all nodes, and polls that wait, until the returned function is called. */

@@ -3,7 +3,7 @@
  * others are done, and afterwards the nodes serve as before.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { Ledger } from "../../e2e/ledger.js";
 import { agreedHash } from "../../e2e/replicas.js";
 import { gauge } from "../../e2e/vitals.js";
@@ -16,11 +16,11 @@ interface Problem {
   readonly Data?: number;
 }
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let leader: string;
 let follower: string;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, flags);
+  cluster = await ProcessCluster.open(3, flags);
   leader = await cluster.leader();
   follower = cluster.ids.find((id) => id !== leader) ?? "";
 });
@@ -42,8 +42,8 @@ describe.each([["the leader"], ["a follower"]])("%s", (which) => {
   ])("too many %s at once", async (_what, count, bytes) => {
     const ledger = new Ledger(cluster);
     await ledger.open();
-    const answers = await Promise.all(Array.from({ length: count }, () => ledger.write(at(), bytes)));
-    const refused = answers.filter(({ status }) => status >= 300);
+    const responses = await Promise.all(Array.from({ length: count }, () => ledger.write(at(), bytes)));
+    const refused = responses.filter(({ status }) => status >= 300);
     expect(refused.length).toBeGreaterThan(0);
     expect(refused).toEqual(refused.map(() => ({ status: 503, code: "overloaded", retryAfter: "1" })));
     expect(ledger.acknowledged.length).toBeGreaterThan(0);

@@ -6,7 +6,7 @@ import type { StateOut } from "../../../protocol/responses.js";
 import { linesMax } from "../../../protocol/batch.js";
 import { runPath, statePath } from "../../../protocol/paths.js";
 import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/runs.js";
-import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 
 const megabyte = 1_000_000;
 const waitersCount = 2000;
@@ -14,10 +14,10 @@ const timeoutMs = 180_000;
 /** With what is not on the heap. A copy of 2 MB for each of 2,000 clients would be far more. */
 const residentMiBMax = 1500;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
   const flags = ["--waits-max", String(waitersCount + linesMax)];
-  cluster = await TestCluster.open(1, flags, () => ["env", "NODE_OPTIONS=--max-old-space-size=256"]);
+  cluster = await ProcessCluster.open(1, flags, () => ["env", "NODE_OPTIONS=--max-old-space-size=256"]);
 });
 afterAll(() => cluster.close());
 afterEach(() => {
@@ -29,10 +29,10 @@ afterEach(() => {
 async function ask<T>(method: string, path: string, body?: object): Promise<T> {
   const init = { method, headers: { "content-type": "application/json" }, ...(body && { body: JSON.stringify(body) }) };
   const send = async () => {
-    const answer = await fetch(cluster.member("n1").api + path, init);
-    const text = await answer.text();
-    expect(answer.ok || answer.status === 503, `${method} ${path}: ${text.slice(0, 300)}`).toBe(true);
-    return answer.ok && text;
+    const response = await fetch(cluster.member("n1").api + path, init);
+    const text = await response.text();
+    expect(response.ok || response.status === 503, `${method} ${path}: ${text.slice(0, 300)}`).toBe(true);
+    return response.ok && text;
   };
   return JSON.parse(await waitFor(`${method} ${path}`, send, timeoutMs)) as T;
 }
@@ -41,8 +41,8 @@ async function ask<T>(method: string, path: string, body?: object): Promise<T> {
 function statusOf(method: string, path: string, body?: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const options = { method, agent: false, headers: { "content-type": "application/json" } };
-    request(cluster.member("n1").api + path, options, (answer) => {
-      answer.once("end", () => resolve(answer.statusCode ?? 0)).resume();
+    request(cluster.member("n1").api + path, options, (response) => {
+      response.once("end", () => resolve(response.statusCode ?? 0)).resume();
     })
       .once("error", reject)
       .end(body);

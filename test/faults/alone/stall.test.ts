@@ -3,7 +3,7 @@
  * the process continues, it does not know this yet. Its answers must not be stale, and no state may have two holders.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { TestCluster, waitFor, type Answer } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor, type TestResponse } from "../../e2e/harness.js";
 import { agreedHash } from "../../e2e/replicas.js";
 import { gauge, logged } from "../../e2e/vitals.js";
 
@@ -12,27 +12,27 @@ const rounds = 3;
 const writesWhileStopped = 25;
 const leaseMs = 2000;
 
-interface HandOut {
+interface Delivery {
   readonly ID: string;
   readonly Lock: string;
   readonly LockUntil: number;
   readonly Attempt: number;
 }
 
-interface Held extends HandOut {
+interface Held extends Delivery {
   readonly receivedMs: number;
   readonly round: number;
 }
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
   // Without callback slots, `slct_demands` only counts polls.
-  cluster = await TestCluster.open(3, ["--election-timeout-ms", String(timeoutMs), "--callback-slots", "0"]);
+  cluster = await ProcessCluster.open(3, ["--election-timeout-ms", String(timeoutMs), "--callback-slots", "0"]);
 });
 afterAll(() => cluster.close());
 
 /** Sends a request to one node, without retries. @returns undefined when there is no answer */
-function once<T>(node: string, path: string, method = "GET", body?: object): Promise<Answer<T> | undefined> {
+function once<T>(node: string, path: string, method = "GET", body?: object): Promise<TestResponse<T> | undefined> {
   return cluster.call<T>(path, { node, once: true, method, ...(body && { body }) }).catch(() => undefined);
 }
 
@@ -40,8 +40,8 @@ function once<T>(node: string, path: string, method = "GET", body?: object): Pro
 async function write(nodes: readonly string[], name: string): Promise<boolean> {
   for (const node of nodes) {
     const signal = { Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: "never" }] }] };
-    const answer = await once(node, `/state/${name}`, "PUT", signal);
-    if (answer?.status === 201) return true;
+    const response = await once(node, `/state/${name}`, "PUT", signal);
+    if (response?.status === 201) return true;
   }
   return false;
 }
@@ -57,12 +57,12 @@ test("K9 after a pause, a former leader gives no stale answers, and each lease h
       body: { Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: `go-${round}` }] }] },
     });
     const poll = async (node: string, wait: number) => {
-      const answer = await once<HandOut[]>(
+      const response = await once<Delivery[]>(
         node,
         `/state/poll?prefix=job-${round}&wait=${wait}&lease=${leaseMs / 1000}`,
       );
       const receivedMs = Date.now();
-      for (const one of answer?.body ?? []) held.push({ ...one, receivedMs, round });
+      for (const one of response?.body ?? []) held.push({ ...one, receivedMs, round });
     };
     const parked = poll(leader, 30);
     await waitFor("the poll to be parked", async () => (await gauge(cluster, others[0] ?? "", "slct_demands")) > 0);
@@ -74,7 +74,7 @@ test("K9 after a pause, a former leader gives no stale answers, and each lease h
       const name = `r${round}-${written}`;
       if (!(await write(others, name))) continue;
       written++;
-      reads.push(once(leader, `/state/${name}`).then((answer) => ({ name, status: answer?.status })));
+      reads.push(once(leader, `/state/${name}`).then((response) => ({ name, status: response?.status })));
       // The poll at the stopped leader gets the state first. When that lease is over, a poll at another node gets it.
       if (written === 1) await once(others[0] ?? "", `/channel/go-${round}/send`, "POST", { Data: 1 });
     }
@@ -86,7 +86,7 @@ test("K9 after a pause, a former leader gives no stale answers, and each lease h
     reads.push(
       ...Array.from({ length: 50 }, () => {
         const name = `r${round}-${written - 1}`;
-        return once(leader, `/state/${name}`).then((answer) => ({ name, status: answer?.status }));
+        return once(leader, `/state/${name}`).then((response) => ({ name, status: response?.status }));
       }),
     );
     await parked;
@@ -96,11 +96,11 @@ test("K9 after a pause, a former leader gives no stale answers, and each lease h
     expect(stalls.some(({ event, gapMs = 0 }) => event === "stall" && gapMs >= 2 * timeoutMs)).toBe(true);
   }
 
-  const answers = await Promise.all(reads);
+  const responses = await Promise.all(reads);
   const counts = new Map<number | undefined, number>();
-  for (const { status } of answers) counts.set(status, (counts.get(status) ?? 0) + 1);
+  for (const { status } of responses) counts.set(status, (counts.get(status) ?? 0) + 1);
   console.log(`reads of a leader that was stopped: ${JSON.stringify([...counts])}; hand-outs: ${held.length}`);
-  expect(answers.filter(({ status }) => status === 404)).toEqual([]);
+  expect(responses.filter(({ status }) => status === 404)).toEqual([]);
   expect(counts.get(200)).toBeGreaterThan(0);
   for (let round = 0; round < rounds; round++) {
     const holders = held.filter((one) => one.round === round).sort((a, b) => a.receivedMs - b.receivedMs);

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { isAlive, TestCluster, waitFor } from "../../e2e/harness.js";
+import { isAlive, ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { agreedHash } from "../../e2e/replicas.js";
 import { needs } from "../../needs.js";
 
@@ -17,20 +17,20 @@ const failingWrite = 10;
 const writes = "pwritev,pwrite64";
 const writesMax = 200;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 afterEach(() => cluster.close());
 
 /** @returns the status of the answer; 0 without an answer */
 async function write(name: string, { once }: { once: boolean }): Promise<number> {
   const body = { Data: `needle-${name}`, Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: "never" }] }] };
-  const answer = await cluster.call(`/state/${name}`, { method: "PUT", body, once }).catch(() => ({ status: 0 }));
-  return answer.status;
+  const response = await cluster.call(`/state/${name}`, { method: "PUT", body, once }).catch(() => ({ status: 0 }));
+  return response.status;
 }
 
 test.runIf(needs("strace"))(
   "L12 a write that fails ends the process, and nothing is acknowledged after it",
   async () => {
-    cluster = await TestCluster.open(1);
+    cluster = await ProcessCluster.open(1);
     await cluster.stopAll();
     const script = await cluster.startAll();
     const { pid } = cluster.member("n1");
@@ -61,7 +61,7 @@ test.runIf(needs("strace"))(
 );
 
 test("L10 a node whose log has a flipped bit does not start, and the others lose nothing", async () => {
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
   for (let n = 0; n < 50; n++) expect(await write(`a${n}`, { once: false })).toBe(201);
   await agreedHash(cluster);
   await cluster.kill("n3", "SIGKILL");

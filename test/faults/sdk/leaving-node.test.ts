@@ -1,11 +1,11 @@
 /** A node that is stopped ends its streams. Their readers do not notice. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, ["--drain-ms", "0"]);
+  cluster = await ProcessCluster.open(3, ["--drain-ms", "0"]);
 });
 afterAll(() => cluster.close());
 

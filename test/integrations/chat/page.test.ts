@@ -10,7 +10,7 @@ import { createClient, worker as startWorker, workflow } from "../../../sdk/sdk.
 import { say as words, scripted } from "../../sdk/ai/script.js";
 import { chromiumPath } from "../clients/chromium.js";
 import { press, screens } from "../console/visit.js";
-import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { start } from "../../e2e/chat/programs.js";
 
 const question = "<b>Refund</b> order 1042";
@@ -29,7 +29,7 @@ const refunded = [
 ];
 
 test("an answer survives kills during a stream, a tool call and an approval, and no finished call is repeated", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const { api } = cluster.member("n1");
   const worker = (...held: string[]) => start("test/e2e/chat/gated-worker.js", [api, ...held]);
@@ -73,7 +73,7 @@ test("an answer survives kills during a stream, a tool call and an approval, and
 }, 120_000);
 
 test("a message ends an approval that no worker can end", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const { api } = cluster.member("n1");
   const web = start("examples/run.js", ["support", "web", api], { PORT: "0" });

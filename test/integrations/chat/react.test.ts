@@ -10,7 +10,7 @@ import { chromium, type Browser, type Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { chromiumPath } from "../clients/chromium.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 import { digest, numbered } from "../../e2e/chat/digest.js";
 import { startWeb, startWorker } from "../../e2e/chat/programs.js";
 
@@ -19,13 +19,13 @@ const script = join(folder, "page.js");
 const patience = { timeout: 30_000 };
 const asking = "pay approval-requested Approve";
 const paid = ["pay output-available paid", "Done."];
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let browser: Browser;
 let api: string;
 
 beforeAll(async () => {
   const args = ["--disable-gpu", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
-  cluster = await TestCluster.open(1, ["--values-to", `file:${join(folder, "values")}`]);
+  cluster = await ProcessCluster.open(1, ["--values-to", `file:${join(folder, "values")}`]);
   api = cluster.member("n1").api;
   browser = await chromium.launch({ executablePath: chromiumPath, args });
   await build({
@@ -76,7 +76,7 @@ test("the model gets a photo of 5 MB and a tool output of 10 MB, also after a re
 }, 120_000);
 
 test("without a store, the page shows why its photo is refused", async () => {
-  const plain = await TestCluster.open(1);
+  const plain = await ProcessCluster.open(1);
   onTestFinished(() => plain.close());
   const page = await openTab(await startWeb(plain.member("n1").api, { script }), "refused");
   await page

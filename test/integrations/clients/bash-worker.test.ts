@@ -6,10 +6,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { needs } from "../../needs.js";
 import { root } from "../../tidy/sources.js";
-import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 
 test.runIf(needs("bash", "curl", "jq"))("a worker in bash completes and cancels runs", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   const { api } = cluster.member("n1");
   // It ends with its session, and so with the node.

@@ -5,13 +5,13 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 import { openPage } from "./chromium.js";
 import { startProxy } from "./proxies.js";
 import { needs } from "../../needs.js";
 
 test.runIf(needs("chromium", "nginx"))("a page uses the API through nginx, and not across origins", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   const node = cluster.member(cluster.ids[0] ?? "").api;
   const dir = join(cluster.dir, "nginx");
   const front = await startProxy("nginx", { dir, port: await freeRun(1), nodes: [new URL(node).host] });
@@ -21,8 +21,8 @@ test.runIf(needs("chromium", "nginx"))("a page uses the API through nginx, and n
   try {
     let seen: unknown;
     while (seen === undefined && !browser.hasEnded) {
-      const answer = await fetch(`${node}/events?prefix=seen&after=0&wait=5`);
-      const { Events } = (await answer.json()) as { Events: readonly object[] };
+      const response = await fetch(`${node}/events?prefix=seen&after=0&wait=5`);
+      const { Events } = (await response.json()) as { Events: readonly object[] };
       if (Events.length > 0) seen = ((await (await fetch(`${node}/state/seen`)).json()) as { Data: unknown }).Data;
     }
     expect(seen).toEqual({ created: 201, event: "page-1", polled: ["page-1"], directly: "refused" });

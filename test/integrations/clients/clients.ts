@@ -11,12 +11,12 @@ import got from "got";
 import ky from "ky";
 import { request } from "undici";
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly text: string;
 }
 
-export type Ask = (method: string, url: string, body?: string) => Promise<Answer>;
+export type Ask = (method: string, url: string, body?: string) => Promise<TestResponse>;
 
 const run = promisify(execFile);
 const here = import.meta.dirname;
@@ -37,37 +37,37 @@ export const clients: readonly { readonly name: string; readonly needs?: string;
   {
     name: "fetch",
     ask: async (method, url, body) => {
-      const answer = await fetch(url, { method, ...given(body) });
-      return { status: answer.status, text: await answer.text() };
+      const response = await fetch(url, { method, ...given(body) });
+      return { status: response.status, text: await response.text() };
     },
   },
   {
     name: "undici",
     ask: async (method, url, body) => {
-      const answer = await request(url, { method: method as "GET", ...given(body) });
-      return { status: answer.statusCode, text: await answer.body.text() };
+      const response = await request(url, { method: method as "GET", ...given(body) });
+      return { status: response.statusCode, text: await response.body.text() };
     },
   },
   {
     name: "axios",
     ask: async (method, url, data) => {
       const options = { method, url, headers: json, responseType: "text", transformResponse: String } as const;
-      const answer = await axios.request<string>({ ...options, ...(data !== undefined && { data }) });
-      return { status: answer.status, text: answer.data };
+      const response = await axios.request<string>({ ...options, ...(data !== undefined && { data }) });
+      return { status: response.status, text: response.data };
     },
   },
   {
     name: "got",
     ask: async (method, url, body) => {
-      const answer = await got(url, { method: method as "GET", ...given(body) });
-      return { status: answer.statusCode, text: answer.body };
+      const response = await got(url, { method: method as "GET", ...given(body) });
+      return { status: response.statusCode, text: response.body };
     },
   },
   {
     name: "ky",
     ask: async (method, url, body) => {
-      const answer = await ky(url, { method, ...given(body) });
-      return { status: answer.status, text: await answer.text() };
+      const response = await ky(url, { method, ...given(body) });
+      return { status: response.status, text: await response.text() };
     },
   },
   {

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { connect, createServer as createRelay, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 import { openPage } from "./chromium.js";
 import { needs } from "../../needs.js";
 
@@ -36,12 +36,12 @@ async function listen(server: Server, host: string, port = 0): Promise<number> {
 }
 
 test.runIf(needs("chromium"))("a page of another site reads nothing and changes nothing", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   const node = new URL(cluster.member(cluster.ids[0] ?? "").api);
   const call = async (method: string, path: string, body?: object) => {
     const headers = { "content-type": "application/json" };
-    const answer = await fetch(new URL(path, node), { method, ...(body && { headers, body: JSON.stringify(body) }) });
-    return await answer.json();
+    const response = await fetch(new URL(path, node), { method, ...(body && { headers, body: JSON.stringify(body) }) });
+    return await response.json();
   };
   await call("PUT", "/channel/orders", { Buffer: 2 });
   await call("POST", "/channel/orders/send", { Data: "an order" });

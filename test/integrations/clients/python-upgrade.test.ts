@@ -10,13 +10,13 @@ import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { needs } from "../../needs.js";
 import { start } from "../../e2e/embedded/folders.js";
-import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 
 const released = join(projectDir, "test/released/0.4.0/build");
 const program = join(projectDir, "test/e2e/released/ledger.py");
 
 test.runIf(needs("python3.11"))("a Python workflow of 0.4.0 continues, and no step runs again", async () => {
-  const cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(1), 1);
+  const cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(1), 1);
   onTestFinished(() => cluster.close());
   await openCluster(cluster.dir, { nodes: 1, port: cluster.port });
   await cluster.startBuild("n1", join(released, "src/main.js"));

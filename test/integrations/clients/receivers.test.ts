@@ -8,16 +8,16 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { atPort, runAll } from "../../e2e/console.js";
-import { TestCluster, waitFor } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { needs } from "../../needs.js";
 
 const page = readFileSync(join(import.meta.dirname, "../../../docs/api/callbacks.md"), "utf8");
 const block = (language: string) => new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\`$`, "m").exec(page)?.[1] ?? "";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let port = 0;
 beforeAll(async () => {
-  cluster = await TestCluster.open(1);
+  cluster = await ProcessCluster.open(1);
   port = await freeRun(1);
 });
 afterAll(() => cluster.close());

@@ -4,14 +4,14 @@ import { chromium, type Browser, type BrowserContext, type Page } from "playwrig
 import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { chromiumPath } from "../clients/chromium.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 
 export function withConsole(flags: () => readonly string[] = () => []) {
-  let cluster: TestCluster;
+  let cluster: ProcessCluster;
   let browser: Browser;
   let context: BrowserContext;
   beforeAll(async () => {
-    cluster = await TestCluster.open(1, flags());
+    cluster = await ProcessCluster.open(1, flags());
     const args = ["--disable-gpu", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
     browser = await chromium.launch({ executablePath: chromiumPath, args });
     context = await browser.newContext();

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { errorCodes } from "../../../protocol/errors.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 import { deployFile, run, scratch, shipped } from "../../deploy/files.js";
 import { needs } from "../../needs.js";
 
@@ -22,7 +22,7 @@ const slow = (name: string): Series => ({
   [`slct_${name}_seconds_bucket le="5"`]: "0+100x20",
   [`slct_${name}_seconds_bucket le="+Inf"`]: "0+100x20",
 });
-const answers = (code: string, route = "/state/:id") => `slct_http_answers_total code="${code}" route="${route}"`;
+const responds = (code: string, route = "/state/:id") => `slct_http_answers_total code="${code}" route="${route}"`;
 const ended = (code: string) => `slct_host_sessions_ended_total code="${code}"`;
 
 const stories: readonly (readonly [name: string, series: Series, alerts: readonly string[]])[] = [
@@ -50,8 +50,8 @@ const stories: readonly (readonly [name: string, series: Series, alerts: readonl
   ["a disk fills", { 'slct_alarm kind="disk_low"': "1x20" }, ["Alarm"]],
   ["records differ", { 'slct_alarm kind="state_mismatch"': "1x20" }, ["CriticalAlarm"]],
   ["an election a minute", { slct_leader_changes_total: "1+1x20" }, ["LeaderChanges"]],
-  ["overload", { [answers("ok")]: "0+90x20", [answers("overloaded")]: "0+10x20" }, ["RequestsFail"]],
-  ["only probes fail", { [answers("ok")]: "0+90x20", [answers("no_leader", "/readyz")]: "0+30x20" }, []],
+  ["overload", { [responds("ok")]: "0+90x20", [responds("overloaded")]: "0+10x20" }, ["RequestsFail"]],
+  ["only probes fail", { [responds("ok")]: "0+90x20", [responds("no_leader", "/readyz")]: "0+30x20" }, []],
   ["slow commits", slow("commit"), ["SlowCommits"]],
   ["a slow disk", slow("log_sync"), ["SlowDisk"]],
   ["late timers", slow("timer_lag"), ["TimersLate"]],
@@ -111,7 +111,7 @@ test.runIf(needs("promtool"))("the queries of the dashboard are PromQL", async (
 });
 
 test("a node has every metric and label value that the alerts and the dashboard name", async () => {
-  const cluster = await TestCluster.open(1);
+  const cluster = await ProcessCluster.open(1);
   onTestFinished(() => cluster.close());
   for (const path of ["/healthz", "/readyz", "/metrics"]) await cluster.call(path);
   const { body } = await cluster.call<string>("/metrics");

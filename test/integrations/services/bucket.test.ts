@@ -12,7 +12,7 @@ import { bytesOf, keysIn, putAll, storeContract, uploadOf } from "../../cluster/
 import { linesIn } from "../../e2e/archive/lines.js";
 import { slct } from "../../e2e/cli/command.js";
 import { printed, useStage } from "../../e2e/cli/stage.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 import { expectReportSurvives } from "../../e2e/values/killed-halfway.js";
 import { Seaweed } from "./seaweed.js";
 
@@ -81,7 +81,7 @@ describe.runIf(needs("weed"))("SeaweedFS", () => {
   test("a run with large values in the bucket survives its worker", async () => {
     for (const [name, value] of Object.entries(seaweed.env)) vi.stubEnv(name, value);
     onTestFinished(() => void vi.unstubAllEnvs());
-    const cluster = await TestCluster.open(1, ["--values-to", `${seaweed.url}/values`]);
+    const cluster = await ProcessCluster.open(1, ["--values-to", `${seaweed.url}/values`]);
     onTestFinished(() => cluster.close());
     await expectReportSurvives({ api: cluster.member("n1").api, dir: cluster.dir });
     const swept = await cluster.call("/value/sweep", { method: "POST" });
@@ -92,9 +92,9 @@ describe.runIf(needs("weed"))("SeaweedFS", () => {
     const statuses: unknown[] = [];
     const proxy = createServer((request, response) => {
       const { method, url, headers } = request;
-      const passed = forward(`${seaweed.endpoint}${url}`, { method, headers }, (answer) => {
-        statuses.push(answer.statusCode);
-        answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers));
+      const passed = forward(`${seaweed.endpoint}${url}`, { method, headers }, (received) => {
+        statuses.push(received.statusCode);
+        received.pipe(response.writeHead(received.statusCode ?? 0, received.headers));
       });
       void buffer(request).then((body) => passed.end(statuses.length === 0 ? body.reverse() : body));
     });

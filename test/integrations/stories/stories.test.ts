@@ -11,7 +11,7 @@ import { Cutter } from "../../stories/cutter.js";
 import { Play } from "../../stories/play.js";
 import { reference, Stage, type Setup } from "../../stories/stage.js";
 import { needsOwnProgram, readStories } from "../../stories/story.js";
-import { TestCluster } from "../../e2e/harness.js";
+import { ProcessCluster } from "../../e2e/harness.js";
 
 const ways = ["plain", "with replays", "with new sessions"] as const;
 const python = (version: string) => [`python${version}`, "python/tests/stories.py"];
@@ -27,9 +27,9 @@ const sdks = given
       { name: "the newest Python", command: python("3.14"), ways: waysOr("with replays") },
     ];
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 const values = mkdtempSync(join(tmpdir(), "slct-values-"));
-beforeAll(async () => void (cluster = await TestCluster.open(1, ["--values-to", pathToFileURL(values).href])));
+beforeAll(async () => void (cluster = await ProcessCluster.open(1, ["--values-to", pathToFileURL(values).href])));
 afterAll(async () => {
   await cluster.close();
   rmSync(values, { recursive: true });

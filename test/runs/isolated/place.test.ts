@@ -90,10 +90,10 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
     await cluster.client.start(job, false, { id: "other" }).then(() => pass(600_000));
     expect(await findings()).toEqual([]);
     await pass(3_600_000);
-    const circle = { Kind: "circle", Members: ["job/child", "job/parent"] };
+    const deadlock = { Kind: "circle", Members: ["job/child", "job/parent"] };
     // The search for stuck runs does not look behind a gate.
     const behind = clusterVersion === 2 ? [] : [{ Kind: "stuck", Members: ["job/other"] }];
-    expect(await findings()).toMatchObject([...behind, circle]);
+    expect(await findings()).toMatchObject([...behind, deadlock]);
   });
 });
 

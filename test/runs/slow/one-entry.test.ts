@@ -40,17 +40,17 @@ async function begin(code: Code, options: Partial<typeof secret> = {}) {
 async function post(verb: string, body: object = {}, requestId = "same") {
   const headers = { authorization, "content-type": "application/json", "request-id": requestId };
   const init = { method: "POST", headers, body: JSON.stringify(body) };
-  const answer = await cluster.fetch(`http://memory/run/app:main%2F1/${verb}`, init);
-  const json = JSON.parse(await answer.text()) as object;
+  const response = await cluster.fetch(`http://memory/run/app:main%2F1/${verb}`, init);
+  const json = JSON.parse(await response.text()) as object;
   await cluster.untilQuiescent();
-  return { ...json, status: answer.status, index: Number(answer.headers.get("slct-index")) };
+  return { ...json, status: response.status, index: Number(response.headers.get("slct-index")) };
 }
 
 async function lastIndex(): Promise<number> {
   await cluster.untilQuiescent();
-  const answer = await cluster.fetch("http://memory/run/app:main%2F1", { method: "GET", headers: { authorization } });
-  await answer.text();
-  return Number(answer.headers.get("slct-index"));
+  const response = await cluster.fetch("http://memory/run/app:main%2F1", { method: "GET", headers: { authorization } });
+  await response.text();
+  return Number(response.headers.get("slct-index"));
 }
 
 const statusOf = async (id = "main/1") => (await cluster.client.getRun(id)).Status;

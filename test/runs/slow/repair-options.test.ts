@@ -26,9 +26,9 @@ async function post(path: string, body: object, under = "app:order%2F1/"): Promi
   const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };
   const request = { method: "POST", headers, body: JSON.stringify(body) };
   const response = await cluster.fetch(`http://memory/run/${under}${path}`, request);
-  const answer = (await response.json()) as { readonly detail?: string };
-  if (!response.ok) throw new Error(answer.detail);
-  return answer;
+  const received = (await response.json()) as { readonly detail?: string };
+  if (!response.ok) throw new Error(received.detail);
+  return received;
 }
 
 const from = "ship";

@@ -32,8 +32,8 @@ const account = object("account", { version: 1 }, { initial: () => 0, handlers: 
 /** Starts `main/1`, and lets it get as far as it can in a second. */
 async function begin(code: Code, warn?: (line: string) => void) {
   const main = process("main", { version: 1 }, code);
-  const processes = [main, child, sleeper, ...account.processes];
-  const worker = startWorker({ processes, activities, ...(warn && { warn }) });
+  const workflows = [main, child, sleeper, ...account.processes];
+  const worker = startWorker({ processes: workflows, activities, ...(warn && { warn }) });
   await cluster.client.start(main, null, { id: "1", labels: { tenant: "acme" } });
   await pass(1000);
   return worker;

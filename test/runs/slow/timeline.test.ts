@@ -201,11 +201,11 @@ test("an attempt whose worker died is listed, and a message to an object is a ru
     await p.step("first", () => 1);
     await p.step("second", ({ attempt }) => (attempt === 1 ? new Promise(() => first.kill()) : 2));
   });
-  const processes = [main, ...counter.processes];
-  const first = startWorker({ processes, name: "w1" });
+  const workflows = [main, ...counter.processes];
+  const first = startWorker({ processes: workflows, name: "w1" });
   const started = await cluster.client.start(main, null, { id: "1" });
   await pass(100);
-  startWorker({ processes, name: "w2" });
+  startWorker({ processes: workflows, name: "w2" });
   await cluster.complete(cluster.client.result(started));
   const [, call, , second] = await recordsOf("main/1");
   expect(second).toMatchObject({

@@ -49,11 +49,11 @@ test.each<[string, unknown, object]>([
 });
 
 test("an error with circles, getters that throw and megabytes stays small", () => {
-  const circle: Record<string, unknown> = { text: "x".repeat(1e6), list: Array.from({ length: 1e4 }, () => "word") };
-  circle["self"] = circle;
-  Object.defineProperty(circle, "broken", { enumerable: true, get: () => JSON.parse("{") as unknown });
-  const error = new Error("round", { cause: circle });
-  circle["cause"] = error;
+  const deadlock: Record<string, unknown> = { text: "x".repeat(1e6), list: Array.from({ length: 1e4 }, () => "word") };
+  deadlock["self"] = deadlock;
+  Object.defineProperty(deadlock, "broken", { enumerable: true, get: () => JSON.parse("{") as unknown });
+  const error = new Error("round", { cause: deadlock });
+  deadlock["cause"] = error;
   const text = JSON.stringify(writeError(error));
   expect(text.length).toBeLessThan(40_000);
   expect(text).toContain("word");

@@ -59,8 +59,8 @@ describe.each<[string, Partial<TransportOptions>]>([
       (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "2"), req),
       way,
     );
-    const answer = await send();
-    expect([answer.text, answer.headers.get("slct-index")]).toEqual([expected, "7"]);
+    const response = await send();
+    expect([response.text, response.headers.get("slct-index")]).toEqual([expected, "7"]);
   });
 
   test.each([307, 308])("a redirect with %i is followed", async (status) => {

@@ -56,9 +56,9 @@ test("channels and request IDs stay apart", async () => {
 test("why finds a circle through a promise and a result", async () => {
   const child = durable<string, unknown>("child", { version: 1 }, (p) => p.result("parent/1"));
   const parent = durable("parent", { version: 1 }, async (p) => {
-    const answer = p.promise();
-    p.spawn(child, answer.id, { id: "1" });
-    await answer;
+    const response = p.promise();
+    p.spawn(child, response.id, { id: "1" });
+    await response;
   });
   const running = worker({ processes: [parent, child], client: shop });
   await shop.start(parent, null, { id: "1" });

@@ -14,15 +14,15 @@ const ids = async (options: ListStatesOptions) => (await cluster.client.listStat
 test("labels and priority stay until a put-back names them", async () => {
   const { client } = cluster;
   const Labels = { 客户: "a=b & c", ["__proto__"]: "" };
-  const putBack = async (body: PutBody) => {
+  const commit = async (body: PutBody) => {
     await client.putState("a", { Lock: (await client.takeLock("a")).Lock, ...body });
     const state = await client.getState("a");
     return [state.Labels, state.Priority, await ids({ labels: Labels })];
   };
   await client.putState("parent", { Spawn: [{ ID: "a", Labels, Priority: -2 }] });
-  expect(await putBack({})).toEqual([Labels, -2, ["a"]]);
-  expect(await putBack({ Labels: { k: "v" } })).toEqual([{ k: "v" }, -2, []]);
-  expect(await putBack({ Labels: null, Priority: null })).toEqual([undefined, undefined, []]);
+  expect(await commit({})).toEqual([Labels, -2, ["a"]]);
+  expect(await commit({ Labels: { k: "v" } })).toEqual([{ k: "v" }, -2, []]);
+  expect(await commit({ Labels: null, Priority: null })).toEqual([undefined, undefined, []]);
 });
 
 test("wrong labels, priorities and filters are refused", async () => {

@@ -21,9 +21,9 @@ function clientOf(
   const fetch: Fetch = (input, init) => {
     const { host } = new URL(input);
     sent.push({ host, requestId: new Headers(init.headers).get("request-id") });
-    const answer = hosts[host]?.(sent.filter((one) => one.host === host).length);
-    if (answer instanceof Error) return Promise.reject(answer);
-    return answer ? Promise.resolve(answer) : cluster.fetch(input, init);
+    const response = hosts[host]?.(sent.filter((one) => one.host === host).length);
+    if (response instanceof Error) return Promise.reject(response);
+    return response ? Promise.resolve(response) : cluster.fetch(input, init);
   };
   const retry = { timeoutMs: 1000, pauseMs: 1, pauseMaxMs: 2, ...options };
   const all = { endpoints: Object.keys(hosts).map((host) => `http://${host}/`), fetch, random: () => 0, retry };
@@ -117,9 +117,9 @@ describe("failover", () => {
   test("does what gateways ask for: 429 and 408, Retry-After as a date", async () => {
     let tries = 0;
     const dates = { date: "Tue, 01 Dec 2026 10:00:00 GMT", "retry-after": "Tue, 01 Dec 2026 10:00:03 GMT" };
-    const answers = [new Response("slow down", { status: 429, headers: dates }), new Response("", { status: 408 })];
+    const responses = [new Response("slow down", { status: 429, headers: dates }), new Response("", { status: 408 })];
     const client = cluster.newClient({
-      fetch: (input, init) => Promise.resolve(answers[tries++] ?? cluster.fetch(input, init)),
+      fetch: (input, init) => Promise.resolve(responses[tries++] ?? cluster.fetch(input, init)),
     });
     const begin = cluster.time.now();
     const healthy = client.health().then(() => cluster.time.now() - begin);

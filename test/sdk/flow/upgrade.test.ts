@@ -33,8 +33,8 @@ interface Before {
 async function upgraded(steps: readonly FlowStep[], { request, done: count, command, left }: Before): Promise<string> {
   const { fetch, time: clock, client: own } = shop.cluster;
   const client = released.createClient({ endpoints: "http://memory", fetch, clock });
-  const processes = [...released.flowProcesses(), broken];
-  const old = released.worker({ client, clock, processes, activities: shop.activities });
+  const workflows = [...released.flowProcesses(), broken];
+  const old = released.worker({ client, clock, processes: workflows, activities: shop.activities });
   const id = await released.flows(client).execute(flow("f", steps), request);
   await until(() => shop.log.length === count);
   if (command) await released.flows(client)[command](id);

@@ -16,7 +16,7 @@ import {
 import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 const work = activity<StepInput, Json>("work", "do", { retry: { attempts: 2, first: "1s" } });
-const undo = activity<StepInput, Json>("work", "undo", { retry: { attempts: 1 } });
+const compensation = activity<StepInput, Json>("work", "undo", { retry: { attempts: 1 } });
 const hand = activity<StepInput, Json>("work", "by-hand");
 
 export class Workshop {
@@ -37,7 +37,10 @@ export class Workshop {
       if (bad === input.step) throw new Failure("sold out", { code: "sold_out" });
       return `${input.step} done`;
     }),
-    implement(undo, ({ step, response }) => void this.log.push(`undo ${step}: ${JSON.stringify(response?.body)}`)),
+    implement(
+      compensation,
+      ({ step, response }) => void this.log.push(`undo ${step}: ${JSON.stringify(response?.body)}`),
+    ),
     implement(hand, (input, a) => {
       this.log.push(input.step);
       this.open.set(input.step, { token: a.token, input });
@@ -47,9 +50,9 @@ export class Workshop {
 
   /** Begins to work. */
   serve(options: FlowCallOptions & Pick<WorkerOptions, "processes" | "activities" | "warn"> = {}): this {
-    const { processes = [], activities = [], warn, ...calls } = options;
+    const { processes: workflows = [], activities = [], warn, ...calls } = options;
     this.cluster.worker({
-      processes: [...flowProcesses(calls), ...processes],
+      processes: [...flowProcesses(calls), ...workflows],
       activities: [...this.activities, ...activities],
       cached: 0,
       ...(warn && { warn }),
@@ -72,9 +75,9 @@ export class Workshop {
 }
 
 export function done(id: string, options: Partial<FlowStepOptions> = {}): FlowStep {
-  return step(id, { endpoint: work, compensate: undo, ...options });
+  return step(id, { endpoint: work, compensate: compensation, ...options });
 }
 
 export function byHand(id: string, options: Partial<FlowStepOptions> = {}): FlowStep {
-  return step(id, { endpoint: hand, compensate: undo, ...options });
+  return step(id, { endpoint: hand, compensate: compensation, ...options });
 }

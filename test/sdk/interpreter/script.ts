@@ -8,25 +8,25 @@ import { takeTurn, type Turn } from "../../../sdk/interpreter/agenda.js";
 import { step, type Input } from "../../../sdk/interpreter/interpreter.js";
 import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops.js";
 import { addEffect, addOpen, interrupt, mismatchOf, nameOperation, tell } from "../../../sdk/interpreter/operations.js";
-import type { Answer, Mismatch } from "../../../sdk/interpreter/operations.js";
+import type { OperationAnswer, Mismatch } from "../../../sdk/interpreter/operations.js";
 import type { Named, Open } from "../../../sdk/interpreter/open.js";
 import { isOver, newRun, type Origin, type Run } from "../../../sdk/interpreter/run.js";
 import { newScope, type Scope } from "../../../sdk/interpreter/scope.js";
 import { newStep } from "../../../sdk/interpreter/steps.js";
 import { SlctError } from "../../../sdk/values/errors.js";
 
-export type Threads = readonly (readonly string[])[];
+export type Branches = readonly (readonly string[])[];
 
 export class Script {
   readonly run: Run;
-  readonly #threads: Threads;
+  readonly #branches: Branches;
   readonly #next = new Map<Open, () => void>();
   #running = 0;
   #thrown = "";
 
-  constructor(origin: Origin, threads: Threads) {
+  constructor(origin: Origin, branches: Branches) {
     this.run = newRun(origin);
-    this.#threads = threads;
+    this.#branches = branches;
     this.#takeTurns();
   }
 
@@ -43,10 +43,10 @@ export class Script {
     const { main } = this.run;
     switch (turn.kind) {
       case "start":
-        this.#running = this.#threads.length;
-        for (const lines of this.#threads) {
+        this.#running = this.#branches.length;
+        for (const lines of this.#branches) {
           const { op } = this.#name(main, { kind: "go" });
-          this.#go(newScope(op, main.thread.cancellation.newThread(), main), lines);
+          this.#go(newScope(op, main.branch.cancellation.newBranch(), main), lines);
         }
         return;
       case "answer":
@@ -60,7 +60,7 @@ export class Script {
     }
   }
 
-  #answer(answer: Answer): void {
+  #answer(answer: OperationAnswer): void {
     const { open } = answer;
     if ("error" in answer) this.#throw(answer.error.message, []);
     else if ("error" in answer.entry) this.#throw(answer.entry.error.message, [open.op]);
@@ -105,7 +105,7 @@ export class Script {
 
   #wait(open: Open, next: () => void): void {
     try {
-      tell(this.run, open.thread);
+      tell(this.run, open.branch);
     } catch (cancellation) {
       return this.#throw((cancellation as Error).message, []);
     }

@@ -5,7 +5,7 @@
  * `crash` · `work`: does what is ready until the run waits.
  */
 import { expect, test } from "vitest";
-import type { JournalEntry, ProcessData } from "../../../runs/format/run.js";
+import type { JournalEntry, RunData } from "../../../runs/format/run.js";
 import type { Commit } from "../../../sdk/interpreter/commit.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { checkTranscript, listTranscripts } from "../../datadriven.js";
@@ -15,12 +15,12 @@ test.each(listTranscripts(import.meta.dirname))("%s", (name) => {
   let world: World | undefined;
   checkTranscript(import.meta.dirname, name, (command) => {
     if (!command.startsWith("code ")) return perform(world as World, command.split(" "));
-    const threads = command
+    const branches = command
       .slice("code ".length)
       .split(" | ")
-      .map((thread) => thread.split(", "));
-    world ??= new World(threads);
-    world.threads = threads;
+      .map((branch) => branch.split(", "));
+    world ??= new World(branches);
+    world.threads = branches;
     return "";
   });
   expect(world).toBeDefined();
@@ -63,7 +63,7 @@ function show(one: Happening): string {
 /** The body of the request. `Data` has a line for each part that a replay reads. */
 function showCommit({ request: { body } }: Commit): string[] {
   const { Data, Add, Close, ...others } = body;
-  const data = Data as ProcessData;
+  const data = Data as RunData;
   const run = "result" in data ? data.run : data;
   const retries = Object.entries(run?.retries ?? {});
   const parts = {

@@ -5,16 +5,16 @@ import type { Json, ResultOut } from "../../../protocol/responses.js";
 import { formatFor } from "../../../runs/format/format.js";
 import { labelOfBodies } from "../../../runs/format/operation.js";
 import type { CaseBody } from "../../../protocol/requests.js";
-import type { ProcessData, RunningData } from "../../../runs/format/run.js";
+import type { RunData, RunningData } from "../../../runs/format/run.js";
 import { commitOf, type Commit } from "../../../sdk/interpreter/commit.js";
 import { takeReady } from "../../../sdk/interpreter/interpreter.js";
 import { remedyFor, type Refusal } from "../../../sdk/interpreter/refusals.js";
 import type { Request } from "../../../sdk/interpreter/request.js";
 import { outcomeOf, type Origin } from "../../../sdk/interpreter/run.js";
 import type { DueStep, StepResult } from "../../../sdk/interpreter/steps.js";
-import { Script, type Threads } from "./script.js";
+import { Script, type Branches } from "./script.js";
 
-const head = { id: "order/1", process: { name: "order", version: "1" } };
+const head = { id: "order/1", workflow: { name: "order", version: "1" } };
 const first = { ...formatFor({}), process: "order", version: "1", seed: "0".repeat(32), input: null };
 
 export type Happening =
@@ -25,7 +25,7 @@ export type Happening =
 
 export class World {
   // ---- the service
-  data: ProcessData = { ...first, turn: 0, journal: [] };
+  data: RunData = { ...first, turn: 0, journal: [] };
   readonly selects = new Map<string, readonly CaseBody[]>([
     ["start", [{ Op: 4 }]],
     ["cancel", [{ Op: 1, Chan: "cancel" }]],
@@ -35,13 +35,13 @@ export class World {
   readonly closed = new Set<string>();
   #nowMs = 0;
   // ---- the worker
-  threads: Threads;
+  threads: Branches;
   script: Script;
   /** Operations of the attempts that run. */
   readonly running = new Set<string>();
 
-  constructor(threads: Threads) {
-    this.threads = threads;
+  constructor(branches: Branches) {
+    this.threads = branches;
     this.script = this.replay();
     this.fire("start");
   }
@@ -113,7 +113,7 @@ export class World {
     for (const id of gone) for (const map of [this.selects, this.results]) map.delete(id);
     for (const { ID = "", Cases } of body.Add ?? []) this.selects.set(ID, Cases ?? []);
     for (const chan of closedBy(body)) this.closed.add(chan);
-    this.data = body.Data as ProcessData;
+    this.data = body.Data as RunData;
     this.script.step({ kind: "stored", commit });
     return [...happened, { kind: "stored", commit: sent, keepsLock }];
   }

@@ -81,7 +81,7 @@ export function codecOf({ release, setting }: Pick<Build, "release" | "setting">
 }
 
 /** @param codes from the lowest version to the highest */
-export function processesOf(build: Build, codes: readonly Code[]): ProcessDefinition<never, unknown>[] {
+export function workflowsOf(build: Build, codes: readonly Code[]): ProcessDefinition<never, unknown>[] {
   const workflows = codes.flatMap((code) => workflowNames.map((name) => workflowOf(build, code, name)));
   if (build.release === "0.2.0") return workflows;
   const newest = codes.at(-1) as Code;

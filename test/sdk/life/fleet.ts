@@ -5,7 +5,7 @@ import type { Clock, Fetch } from "../../../sdk/client.js";
 import { chanceOf } from "../../../src/testing/plan.js";
 import type { TestCluster } from "../../../src/testing/testing.js";
 import { releases } from "../releases.js";
-import { bankOf, codecOf, processesOf, type Build, type Code } from "./application.js";
+import { bankOf, codecOf, workflowsOf, type Build, type Code } from "./application.js";
 import type { Trouble } from "./story.js";
 
 /** A worker without codes serves only the activity. */
@@ -67,7 +67,7 @@ export class Fleet {
     const connection = { endpoints: "http://memory", fetch, clock, retry, newSeed: () => chance.hex() };
     this.#alive.set(life, member);
     const worker = sdk.worker({
-      ...(member.codes ? { processes: processesOf(build, member.codes) } : { activities: [bankOf(build)] }),
+      ...(member.codes ? { processes: workflowsOf(build, member.codes) } : { activities: [bankOf(build)] }),
       client: sdk.createClient({ ...connection, ...codecOf(build) }),
       ...codecOf(build),
       ...{ clock, name, lease: leaseMs, guard: "off", warn: () => undefined },

@@ -9,7 +9,7 @@
  */
 import { test } from "vitest";
 import type { StateOut } from "../../../protocol/responses.js";
-import { Experience } from "../../../sdk/session/worker-history.js";
+import { WorkerHistory } from "../../../sdk/session/worker-history.js";
 import { Session } from "../../../sdk/session/session.js";
 import type { Call, Effect, Event, RunEvent } from "../../../sdk/session/types.js";
 import { SlctError, type SlctErrorCode } from "../../../sdk/values/errors.js";
@@ -34,13 +34,13 @@ class Story {
     const [first = "", ...words] = command.split(" ");
     const number = Number(first.slice(1));
     if (first === "worker") {
-      this.#session = new Session({ ...settings, probeEveryMs: Infinity, ...valuesOf(words) }, new Experience());
+      this.#session = new Session({ ...settings, probeEveryMs: Infinity, ...valuesOf(words) }, new WorkerHistory());
       [this.#nowMs, this.#wakeMs] = [0, Infinity];
       this.#step({ kind: "start" });
     } else if (first === "stop") this.#step({ kind: "stop" });
     else if (first === "pass") this.#pass(this.#nowMs + Number(words[0]));
-    else if (first.startsWith("h")) this.#step({ kind: "run", handOut: number, event: runEventOf(words) });
-    else this.#step(this.#answer(number, words));
+    else if (first.startsWith("h")) this.#step({ kind: "run", delivery: number, event: runEventOf(words) });
+    else this.#step(this.#respond(number, words));
     return this.#lines.splice(0).join("\n");
   }
 
@@ -52,7 +52,7 @@ class Story {
     this.#nowMs = endMs;
   }
 
-  #answer(request: number, [how = "", ...words]: string[]): Event {
+  #respond(request: number, [how = "", ...words]: string[]): Event {
     const call = this.#calls.get(request);
     if (call === undefined) throw new Error(`there is no request ${request}`);
     if (how === "unanswered" || how === "unreachable") return { kind: how, request };
@@ -61,8 +61,9 @@ class Story {
     const parts = words.length === 0 ? [] : words.join(" ").split(", ");
     const states = parts.map((part) => this.#state(part.split(" ")));
     const stored = { Version: ++this.#version, UpdatedAt: this.#nowMs, LockUntil: this.#nowMs + 4000 };
-    const answer = call.kind === "poll" ? states : call.kind === "leases" ? { Leases: states } : (states[0] ?? stored);
-    return { kind: "answered", request, outcome: { answer } };
+    const response =
+      call.kind === "poll" ? states : call.kind === "leases" ? { Leases: states } : (states[0] ?? stored);
+    return { kind: "answered", request, outcome: { response } };
   }
 
   #state([ID = "", Lock = "", ...words]: string[]): StateOut {
@@ -116,7 +117,7 @@ function lineOf(effect: Effect): string | undefined {
     case "cancel":
       return `r${effect.request} cancelled`;
     case "run":
-      return `h${effect.handOut} ${effect.effect.kind}${about(effect.effect)}`;
+      return `h${effect.delivery} ${effect.effect.kind}${about(effect.effect)}`;
     case "report": {
       const { report } = effect;
       if (report.kind === "polled") return undefined;

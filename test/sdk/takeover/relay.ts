@@ -101,16 +101,16 @@ class Stage {
       succeed();
     };
     const fetch: Fetch = async (url, init) => {
-      const isPutBack = init.method === "PATCH" && !dead.aborted;
-      if (isPutBack) mayLeave("crashes before a put-back", "stops at a put-back", "drains at a put-back");
+      const isCommit = init.method === "PATCH" && !dead.aborted;
+      if (isCommit) mayLeave("crashes before a put-back", "stops at a put-back", "drains at a put-back");
       if (dead.aborted) return never;
       // A put-back that is under way arrives, also if its worker dies.
-      const signal = AbortSignal.any([...(isPutBack ? [] : [dead]), ...(init.signal ? [init.signal] : [])]);
-      const answer = this.#cluster.fetch(url, { ...init, signal });
-      const isStored = await answer.then(({ ok }) => ok && isPutBack).catch(() => false);
+      const signal = AbortSignal.any([...(isCommit ? [] : [dead]), ...(init.signal ? [init.signal] : [])]);
+      const response = this.#cluster.fetch(url, { ...init, signal });
+      const isStored = await response.then(({ ok }) => ok && isCommit).catch(() => false);
       if (isStored) this.#noteStored(init.body as string);
       if (isStored) mayLeave("crashes after a put-back");
-      return dead.aborted ? never : answer;
+      return dead.aborted ? never : response;
     };
     const halfOfWork = () => new Promise<void>((resolve) => time.after(workMs / 2, resolve));
     const work: Parts["work"] = async (name, padding = 0) => {
@@ -125,10 +125,14 @@ class Stage {
     };
     const release = releases[version];
     const step: Parts["step"] = (p, name, options = {}) => p.step(name, () => work(name), options);
-    const { main, processes = [], activities = [] } = this.#story.code({ sdk: release, work, step, world: this.world });
+    const {
+      main,
+      processes: workflows = [],
+      activities = [],
+    } = this.#story.code({ sdk: release, work, step, world: this.world });
     const clock: Clock = { now: time.now, after: (ms, run) => time.after(ms, () => dead.aborted || run()) };
     const worker = release.worker({
-      processes: [release.process("main", { version: 1 }, main), ...processes],
+      processes: [release.process("main", { version: 1 }, main), ...workflows],
       activities,
       client: this.clientOf(version, fetch, clock),
       clock,

@@ -108,8 +108,8 @@ describe("R4 a handler is called by HTTP", () => {
 
   test("W42 R6 once under one idempotency key, for each handler of each key", async () => {
     const key = { "idempotency-key": "r1" };
-    const answers = [await post("/mail/welcome", { to: "a" }, key), await post("/mail/welcome", { to: "a" }, key)];
-    expect(answers.map(({ body }) => body)).toEqual(["1 sent", "1 sent"]);
+    const responses = [await post("/mail/welcome", { to: "a" }, key), await post("/mail/welcome", { to: "a" }, key)];
+    expect(responses.map(({ body }) => body)).toEqual(["1 sent", "1 sent"]);
     expect(sent).toEqual(["a"]);
     for (const path of ["/account/alice/add", "/account/alice/add", "/account/bob/add"]) {
       expect((await post(path, 2, key)).body).toBe(2);

@@ -80,7 +80,7 @@ test.each([
   ["b", "a", false],
 ])("code of version %s is older than %s: %s", (version, than, isOlder) => {
   const registry = new Registry([{ name: "cart", version, migrate: () => ({}), run: () => undefined }]);
-  const find = () => registry.find(newData({ name: "cart", version: than }, "", null)).process.version;
+  const find = () => registry.find(newData({ name: "cart", version: than }, "", null)).workflow.version;
   if (isOlder) expect(find).toThrow(`this worker has only its versions ${version}`);
   else expect(find()).toBe(version);
 });
@@ -189,7 +189,7 @@ describe("W3 an object", () => {
     const old = cluster.worker({ processes: v1.processes });
     expect(await call(v1.of("alice").add, 5)).toBe(5);
     await old.stop();
-    for (const processes of workers) cluster.worker({ processes, warn: () => undefined });
+    for (const workflows of workers) cluster.worker({ processes: workflows, warn: () => undefined });
     expect(await call(v2.of("alice").clear, null)).toBe(0);
     expect(await call(v2.of("alice").add, 2)).toBe(200);
     // A client that has not been deployed yet.

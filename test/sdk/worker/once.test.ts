@@ -46,9 +46,9 @@ test("only a wait, and the checkpoint after a new result, leave a remembered ans
 test("each first answer is lost", async () => {
   let attempts = 0;
   await play(async (url, init) => {
-    const answer = await cluster.fetch(url, init);
-    if (attempts++ % 2 === 1) return answer;
-    await answer.text();
+    const response = await cluster.fetch(url, init);
+    if (attempts++ % 2 === 1) return response;
+    await response.text();
     throw new TypeError("fetch failed");
   });
 });
@@ -58,12 +58,12 @@ test("copies of all earlier stores come after each store, and change nothing", a
   const changes: number[] = [];
   const version = async () => (await cluster.client.getState("job/1")).Version;
   await play(async (url, init) => {
-    const answer = await cluster.fetch(url, init);
+    const response = await cluster.fetch(url, init);
     const before = await version();
     sent.push([url, init]);
     for (const request of sent) await (await cluster.fetch(...request)).text();
     changes.push((await version()) - before);
-    return answer;
+    return response;
   });
   expect(new Set(changes)).toEqual(new Set([0]));
 });

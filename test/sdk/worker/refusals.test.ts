@@ -48,8 +48,8 @@ test.each([
   ["too many headers", "done", () => own(431, "too_large", "The headers are too large.", "/state")],
   ["a request that the node could not read", "done", () => own(400, "bad_request", "It is not valid HTTP/1.1.")],
   ["a refusal of the content", "paused", () => own(400, "too_deep", "Nested too deeply.", "/state")],
-])("after put-backs got %s, the run is %s", async (_, status, answer) => {
-  behind((_, method) => method === "PATCH" && cluster.time.now() < endMs && answer());
+])("after put-backs got %s, the run is %s", async (_, status, response) => {
+  behind((_, method) => method === "PATCH" && cluster.time.now() < endMs && response());
   const endMs = cluster.time.now() + 500;
   expect(await statusAfter(5000)).toBe(status);
 });
@@ -138,9 +138,9 @@ describe("a state whose Data names another process than its ID is not run", () =
 
 test("a worker sends its token, and does not ask as a balancer does", async () => {
   const seen = new Map<string | undefined, string | undefined>();
-  const node = createServer(({ url, headers }, answer) => {
+  const node = createServer(({ url, headers }, response) => {
     seen.set(url?.split("?")[0], headers.authorization);
-    if (url === "/healthz") answer.setHeader("slct-ready", "true").end("{}");
+    if (url === "/healthz") response.setHeader("slct-ready", "true").end("{}");
   }).listen(0, "127.0.0.1");
   onTestFinished(() => node.close().closeAllConnections());
   await once(node, "listening");

@@ -92,11 +92,11 @@ test("what takes longer than an answer may goes on after 202", async () => {
     (p) => p.step("slow", () => new Promise<string>((resolve) => (finish = resolve))),
     { client: cluster.client, respondWithin: "2s", waitUntil: (work) => void works.push(work) },
   );
-  const answer = callOnce(cluster, handler, id);
+  const response = callOnce(cluster, handler, id);
   await until(() => finish !== undefined);
   const end = cluster.time.now() + 2000;
   while ((cluster.time.nextMs ?? Infinity) <= end) cluster.time.step(cluster.time.nextMs ?? end);
-  expect(await answer).toBe(202);
+  expect(await response).toBe(202);
   await expect(result()).rejects.toMatchObject({ code: "not_ready" });
   finish?.("done");
   await Promise.all(works);

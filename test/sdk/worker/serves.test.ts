@@ -11,10 +11,10 @@ const order = (version: string, more = {}) => process("order", { version, ...mor
 
 async function workers(query = "") {
   await cluster.untilQuiescent();
-  const answer = await cluster.fetch(`http://memory/workers${query}`, {
+  const response = await cluster.fetch(`http://memory/workers${query}`, {
     headers: { authorization: "Bearer slct_test" },
   });
-  return answer.ok ? ((await answer.json()) as WorkersOut).Workers : answer.status;
+  return response.ok ? ((await response.json()) as WorkersOut).Workers : response.status;
 }
 
 test("versions and activities of any text arrive, and a worker is active until it stops", async () => {

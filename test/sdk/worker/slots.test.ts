@@ -11,21 +11,21 @@ const named = (count: number, run: (p: ProcessContext, n: number) => PromiseLike
   Array.from({ length: count }, (_, n) => process<null, unknown>(`name-${n}`, { version: 1 }, (p) => run(p, n)));
 
 test("W22 an idle worker begins at once", async () => {
-  const processes = named(10, (_, n) => Promise.resolve(n));
-  cluster.worker({ processes, concurrency: 2 });
+  const workflows = named(10, (_, n) => Promise.resolve(n));
+  cluster.worker({ processes: workflows, concurrency: 2 });
   const begin = cluster.time.now();
-  for (const [n, one] of processes.entries())
+  for (const [n, one] of workflows.entries())
     expect(await cluster.client.result(await cluster.client.start(one, null))).toBe(n);
   expect(cluster.time.now()).toBe(begin);
 });
 
 test("one busy name does not starve the others", async () => {
   const ran: number[] = [];
-  const processes = named(5, (p, n) => p.step("count", () => void ran.push(n)));
+  const workflows = named(5, (p, n) => p.step("count", () => void ran.push(n)));
   const starts = [];
-  for (const [n, one] of processes.entries())
+  for (const [n, one] of workflows.entries())
     for (let count = n === 0 ? 30 : 1; count > 0; count--) starts.push(await cluster.client.start(one, null));
-  cluster.worker({ processes, concurrency: 1 });
+  cluster.worker({ processes: workflows, concurrency: 1 });
   await Promise.all(starts.map((one) => cluster.client.result(one)));
   expect(ran.length).toBe(starts.length);
   expect(ran.slice(0, 10)).toEqual(expect.arrayContaining([1, 2, 3, 4]));
@@ -33,12 +33,12 @@ test("one busy name does not starve the others", async () => {
 
 test("what comes while all slots are taken goes to another worker, or waits without losing an attempt", async () => {
   const ends: (() => void)[] = [];
-  const processes = named(3, (p) =>
+  const workflows = named(3, (p) =>
     p.step("slow", () => new Promise<void>((end) => ends.push(end))).then(() => p.info),
   );
-  const workers = [0, 1].map(() => cluster.worker({ processes, concurrency: 1 }));
+  const workers = [0, 1].map(() => cluster.worker({ processes: workflows, concurrency: 1 }));
   const results = [];
-  for (const [n, one] of processes.entries()) {
+  for (const [n, one] of workflows.entries()) {
     results.push(cluster.client.result<unknown>(await cluster.client.start(one, null)));
     await until(() => ends.length === Math.min(n + 1, workers.length));
   }

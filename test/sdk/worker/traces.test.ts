@@ -179,9 +179,9 @@ describe("with a codec", () => {
   test("so it is when a client rejects a promise", async () => {
     let promise = "";
     const { id, client, stored } = await startHidden(async (p) => {
-      const answer = p.promise();
-      promise = answer.id;
-      await answer;
+      const response = p.promise();
+      promise = response.id;
+      await response;
     });
     await client.reject(promise, await failureOf(Promise.resolve().then(charge)));
     expect(stored()).not.toContain("traces.test");

@@ -11,9 +11,9 @@ const released = (await import(new URL("../../released/0.1.0/build/sdk.js", impo
 
 useTestCluster({ namespace: undefined });
 
-function oldWorker(processes: readonly sdk.Runnable[]) {
+function oldWorker(workflows: readonly sdk.Runnable[]) {
   const client = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
-  return released.worker({ client, clock: cluster.time, processes });
+  return released.worker({ client, clock: cluster.time, processes: workflows });
 }
 
 test.each([

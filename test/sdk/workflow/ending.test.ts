@@ -89,17 +89,17 @@ describe("loops", () => {
 
 describe("cancellation", () => {
   test("interrupts what is waited for; cleaning up may wait again", async () => {
-    const undone: string[] = [];
+    const compensated: string[] = [];
     const { id, result } = await start(async (p) => {
-      p.defer(async () => void undone.push(await p.step("undo first", () => "first")));
+      p.defer(async () => void compensated.push(await p.step("undo first", () => "first")));
       p.defer(async () => {
         await p.sleep("1s");
-        undone.push(await p.step("undo second", () => "second"));
+        compensated.push(await p.step("undo second", () => "second"));
       });
       try {
         await p.recv("never");
       } finally {
-        undone.push(p.signal.aborted ? "aborted" : "not aborted");
+        compensated.push(p.signal.aborted ? "aborted" : "not aborted");
       }
     });
     await cluster.untilQuiescent();
@@ -112,7 +112,7 @@ describe("cancellation", () => {
       details: "too expensive",
     });
     // Without anything in memory the code has run twice up to its sleep.
-    expect(undone).toEqual(["aborted", "aborted", "second", "first"]);
+    expect(compensated).toEqual(["aborted", "aborted", "second", "first"]);
   });
 
   test("reaches a running step at once", async () => {
@@ -200,25 +200,25 @@ describe("cancellation", () => {
 
 describe("undoing", () => {
   test("happens in reverse order when the process fails, and its own errors are told", async () => {
-    const undone: number[] = [];
+    const compensated: number[] = [];
     const { result } = await start(async (p) => {
       for (const n of [1, 2, 3]) {
         await p.step(`do ${n}`, () => n);
         p.defer(async () => {
-          undone.push(await p.step(`undo ${n}`, () => n));
+          compensated.push(await p.step(`undo ${n}`, () => n));
           if (n === 2) throw new Error("stuck");
         });
       }
       throw new Failure("sold out", { code: "sold_out" });
     });
     await expect(result()).rejects.toMatchObject({ code: "sold_out", message: "sold out; undoing it: stuck" });
-    expect(undone).toEqual([3, 2, 1]);
+    expect(compensated).toEqual([3, 2, 1]);
   });
 
   test("does not happen when it succeeds, and not in loops", async () => {
-    let undone = 0;
+    let compensated = 0;
     const { result } = await start(async (p) => {
-      p.defer(() => Promise.resolve(void undone++));
+      p.defer(() => Promise.resolve(void compensated++));
       return p
         .loop(0, (_, p) => {
           p.defer(() => Promise.resolve());
@@ -227,6 +227,6 @@ describe("undoing", () => {
         .then(null, (error: Failure) => error.code);
     });
     expect(await result()).toBe("not_durable");
-    expect(undone).toBe(0);
+    expect(compensated).toBe(0);
   });
 });

@@ -93,8 +93,8 @@ test.each<[string, WorkerOptions["processes"]]>([
   ["checked", [process("checked", options, checked)]],
   ["shop.sum", service("shop", options, { sum: checked }).processes],
   ["box", object("box", options, { initial: () => 0, handlers }).processes],
-])("a test cluster reads methods and handlers, and warns once: %s", (name, processes = []) => {
-  expect(warningsOf({ processes })).toEqual([
+])("a test cluster reads methods and handlers, and warns once: %s", (name, workflows = []) => {
+  expect(warningsOf({ processes: workflows })).toEqual([
     `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
   ]);
 });

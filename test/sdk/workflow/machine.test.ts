@@ -248,8 +248,11 @@ test("workers of version 0.1.0 and of today run a machine in turn", async () => 
   const started = await client.start(counting(released), null);
   const shown: unknown[] = [];
   for (const of of [released, sdk, sdk, released, sdk]) {
-    const processes = [counting(of)];
-    const worker = of === released ? released.worker({ client, clock, processes }) : cluster.worker({ processes });
+    const workflows = [counting(of)];
+    const worker =
+      of === released
+        ? released.worker({ client, clock, processes: workflows })
+        : cluster.worker({ processes: workflows });
     await cluster.advance("1m");
     shown.push(await cluster.client.vars(started.id));
     await cluster.complete(worker.stop());

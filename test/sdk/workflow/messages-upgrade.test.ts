@@ -43,11 +43,11 @@ const go = () => cluster.client.send("go", null, { wait: "1m" });
 test("a call that an old worker made keeps its ID", async () => {
   const { client } = cluster;
   const old = oldWorker();
-  const { caller, processes } = program(sdk);
+  const { caller, processes: workflows } = program(sdk);
   const started = await client.start(caller);
   await cluster.untilQuiescent();
   await cluster.complete(old.stop());
-  cluster.worker({ processes });
+  cluster.worker({ processes: workflows });
   await cluster.complete(go());
   await cluster.complete(go());
   expect(await client.result(started)).toEqual([1, 1]);
@@ -57,8 +57,8 @@ test("a call that an old worker made keeps its ID", async () => {
 
 test("an old worker goes on with a message, and leaves a caller that it cannot understand", async () => {
   const { client } = cluster;
-  const { list, caller, processes } = program(sdk);
-  const today = cluster.worker({ processes });
+  const { list, caller, processes: workflows } = program(sdk);
+  const today = cluster.worker({ processes: workflows });
   const called = await client.start(caller);
   await cluster.untilQuiescent();
   await cluster.complete(today.stop());
@@ -68,7 +68,7 @@ test("an old worker goes on with a message, and leaves a caller that it cannot u
   await cluster.complete(go());
   expect(await client.result(sent)).toBe(1);
   await cluster.complete(old.stop());
-  cluster.worker({ processes });
+  cluster.worker({ processes: workflows });
   await cluster.complete(go());
   expect(await client.result(called)).toEqual([1, 1]);
 });

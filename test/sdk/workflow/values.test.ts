@@ -86,10 +86,10 @@ test("W33 a step may return a whole Set that nobody needs; to use it is an error
 });
 
 test("a failure of a step arrives, whatever its details are", async () => {
-  const circle: Record<string, unknown> = { status: 500 };
-  circle["self"] = circle;
+  const deadlock: Record<string, unknown> = { status: 500 };
+  deadlock["self"] = deadlock;
   const { result } = await start((p) => {
-    const fail = () => Promise.reject(new Failure("no answer", { code: "down", details: circle as never }));
+    const fail = () => Promise.reject(new Failure("no answer", { code: "down", details: deadlock as never }));
     return failureOf(p.step("ask", fail)).then(({ code }) => code);
   });
   expect(await result()).toBe("down");

@@ -64,8 +64,8 @@ test.each<[string, Command, (readonly Command[])?]>([
 
 test("a put-back that cancels many selects", () => {
   const engine = open([put("a", apart)]);
-  const answer = engine.answer(lock);
-  const token = answer.kind === "handOuts" ? answer.handOuts[0]?.state.lock?.token : undefined;
+  const response = engine.answer(lock);
+  const token = response.kind === "handOuts" ? response.handOuts[0]?.state.lock?.token : undefined;
   const command = put("a", [], { lock: token ?? "", cancel: apart.map(({ id }) => id) });
   const steps = [...engine.machine.steps({ index: ++engine.index, nowMs: engine.nowMs, command })];
   expect(steps.length).toBeGreaterThan(10);

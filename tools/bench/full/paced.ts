@@ -6,7 +6,7 @@ import { storeName } from "../../../cluster/snapshots/install.js";
 import type { Values } from "../figures.js";
 import { percentile, sum } from "../load/statistics.js";
 import { usageOf } from "../load/usage.js";
-import { expectAnswer } from "../load/workload.js";
+import { expectResponse } from "../load/workload.js";
 import type { SlctCluster } from "../slct.js";
 import type { Engine } from "../workflows/engine.js";
 import { measureRound } from "../workflows/round.js";
@@ -115,12 +115,12 @@ export class Paced {
     while (!over.aborted) {
       const atMs = Math.ceil(clock.nowMs + timerMs);
       const body = JSON.stringify({ Cases: [{ Op: "time", At: atMs }] });
-      const answered = connection.request("POST", "/select?wait=60", body).catch(() => undefined);
+      const responded = connection.request("POST", "/select?wait=60", body).catch(() => undefined);
       while (!over.aborted && clock.nowMs < atMs) await pause(2);
       if (over.aborted) break;
       const dueMs = performance.now();
-      const answer = await answered;
-      expectAnswer(over.aborted || answer?.status === 200, "a timer", answer?.body);
+      const response = await responded;
+      expectResponse(over.aborted || response?.status === 200, "a timer", response?.body);
       this.#lateMs.push(performance.now() - dueMs);
     }
     connection.close();

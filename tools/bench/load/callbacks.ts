@@ -8,7 +8,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { loopback } from "../../../src/cli/local/free-ports.js";
 import type { Connection } from "./connection.js";
 import { sum } from "./statistics.js";
-import { expectAnswer, freshPrefix, textOf, WrongAnswer, type Workload } from "./workload.js";
+import { expectResponse, freshPrefix, textOf, WrongResponse, type Workload } from "./workload.js";
 
 /** Each worker starts one process, then counts its callbacks at this interval. */
 const countMs = 5;
@@ -43,10 +43,10 @@ export function callbacks(connections: number): Workload<Connection> {
     step: async (connection, worker, round) => {
       if (round === 0) {
         const made = await connection.request("PUT", `/state/${prefix}${worker}`, again);
-        expectAnswer(made.status === 201, "create", made.body);
+        expectResponse(made.status === 201, "create", made.body);
       }
       await pause(countMs);
-      if (wrong !== undefined) throw new WrongAnswer(`wrong callback: ${wrong.slice(0, 300)}`);
+      if (wrong !== undefined) throw new WrongResponse(`wrong callback: ${wrong.slice(0, 300)}`);
       const done = (calls[worker] ?? 0) - (counted[worker] ?? 0);
       counted[worker] = calls[worker] ?? 0;
       return done;

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 
-export interface Answer {
+export interface BenchResponse {
   readonly status: number;
   readonly body: Buffer;
 }
@@ -27,7 +27,7 @@ export class Connection {
   #receivedBytes = 0;
   /** Length of the answer that is arriving, known when its head has arrived. */
   #wantedBytes = 0;
-  #waiting: { resolve: (answer: Answer) => void; reject: (error: Error) => void } | undefined;
+  #waiting: { resolve: (response: BenchResponse) => void; reject: (error: Error) => void } | undefined;
   #failure: Error | undefined;
 
   private constructor(socket: Socket, always: string) {
@@ -44,7 +44,7 @@ export class Connection {
   }
 
   /** @param headers lines, each with its CRLF */
-  request(method: string, path: string, body?: string | Buffer, headers = ""): Promise<Answer> {
+  request(method: string, path: string, body?: string | Buffer, headers = ""): Promise<BenchResponse> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const bytes = body === undefined ? 0 : Buffer.byteLength(body);
     const type = body === undefined ? "" : "Content-Type: application/json\r\n";
@@ -75,13 +75,13 @@ export class Connection {
     if (length === undefined) return this.#fail(new Error(`an answer without Content-Length:\n${head}`));
     this.#wantedBytes = end + 4 + Number(length);
     if (all.length < this.#wantedBytes) return;
-    const answer = { status: Number(head.slice(9, 12)), body: all.subarray(end + 4, this.#wantedBytes) };
+    const response = { status: Number(head.slice(9, 12)), body: all.subarray(end + 4, this.#wantedBytes) };
     this.#received = [];
     this.#receivedBytes = 0;
     this.#wantedBytes = 0;
     const waiting = this.#waiting;
     this.#waiting = undefined;
-    waiting?.resolve(answer);
+    waiting?.resolve(response);
   }
 
   #fail(error: Error): void {

@@ -2,9 +2,9 @@
  * Fills the service with many items, as fast as it accepts them.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Answer, Connection } from "./connection.js";
+import type { BenchResponse, Connection } from "./connection.js";
 import type { SlctCluster } from "../slct.js";
-import { expectAnswer, freshPrefix } from "./workload.js";
+import { expectResponse, freshPrefix } from "./workload.js";
 
 /** Items per log entry. More would make applying a single entry too long. */
 const batchItems = 200;
@@ -26,8 +26,8 @@ export async function fill(cluster: SlctCluster, { from, to, body }: Items): Pro
     while (next < to) {
       const first = next;
       next = Math.min(to, first + batchItems);
-      const answer = await putUntilAccepted(connection, `/state/${prefix}-${first}`, body(first, next));
-      expectAnswer(answer.status === 201 && !answer.body.includes('"Code"'), "load", answer.body);
+      const response = await putUntilAccepted(connection, `/state/${prefix}-${first}`, body(first, next));
+      expectResponse(response.status === 201 && !response.body.includes('"Code"'), "load", response.body);
     }
     connection.close();
   };
@@ -35,12 +35,12 @@ export async function fill(cluster: SlctCluster, { from, to, body }: Items): Pro
   await Promise.all(connections.map(loader));
 }
 
-export async function putUntilAccepted(connection: Connection, path: string, body: string): Promise<Answer> {
+export async function putUntilAccepted(connection: Connection, path: string, body: string): Promise<BenchResponse> {
   const untilMs = performance.now() + refusedMsMax;
   for (;;) {
-    const answer = await connection.request("PUT", path, body);
-    const isRefused = answer.status === 503 && answer.body.includes('"overloaded"');
-    if (!isRefused || performance.now() > untilMs) return answer;
+    const response = await connection.request("PUT", path, body);
+    const isRefused = response.status === 503 && response.body.includes('"overloaded"');
+    if (!isRefused || performance.now() > untilMs) return response;
     await pause(retryMs);
   }
 }

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { poll } from "../../../src/cli/local/cluster-status.js";
 
 const variable = "BENCH_HEAP";
-const answerMs = 60_000;
+const responseMs = 60_000;
 
 export const heapFlags = ["--expose-gc", "--import", fileURLToPath(import.meta.url)] as const;
 export const heapVariables = (file: string) => ({ [variable]: file });
@@ -15,7 +15,7 @@ export const heapVariables = (file: string) => ({ [variable]: file });
 export async function liveHeapMiB(pid: number, file: string): Promise<number> {
   writeFileSync(file, "");
   process.kill(pid, "SIGUSR2");
-  const bytes = await poll(() => Promise.resolve(Number(readFileSync(file, "utf8")) || undefined), answerMs);
+  const bytes = await poll(() => Promise.resolve(Number(readFileSync(file, "utf8")) || undefined), responseMs);
   if (bytes === undefined) throw new Error(`process ${pid} does not report its heap`);
   return bytes / 2 ** 20;
 }

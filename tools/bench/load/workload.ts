@@ -34,11 +34,11 @@ export interface Subject<C extends Closable> {
   stop(): Promise<void>;
 }
 
-export class WrongAnswer extends Error {}
+export class WrongResponse extends Error {}
 
 /** @throws WrongAnswer */
-export function expectAnswer(condition: boolean, what: string, seen: unknown): asserts condition {
-  if (!condition) throw new WrongAnswer(`wrong answer to ${what}: ${String(seen).slice(0, 300)}`);
+export function expectResponse(condition: boolean, what: string, seen: unknown): asserts condition {
+  if (!condition) throw new WrongResponse(`wrong answer to ${what}: ${String(seen).slice(0, 300)}`);
 }
 
 const firstBytes = 16;

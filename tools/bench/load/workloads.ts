@@ -2,7 +2,7 @@
 import { callbacks } from "./callbacks.js";
 import type { Connection } from "./connection.js";
 import { percentile } from "./statistics.js";
-import { expectAnswer, freshPrefix, contains, textOf, type Workload } from "./workload.js";
+import { expectResponse, freshPrefix, contains, textOf, type Workload } from "./workload.js";
 
 export type SlctWorkload = Workload<Connection>;
 
@@ -31,9 +31,9 @@ export function create(name: string, bytes: number, workers: number): SlctWorklo
     independent: true,
     step: async (connection, worker, round) => {
       const id = `${prefix}-${worker}-${round}`;
-      const answer = await connection.request("PUT", `/state/${id}`, waitingState(id, data));
-      expectAnswer(answer.status === 201 && answer.body.includes('"Status":"waiting"'), name, answer.body);
-      expectAnswer(answer.body.includes(`"ID":"${id}"`), name, answer.body);
+      const response = await connection.request("PUT", `/state/${id}`, waitingState(id, data));
+      expectResponse(response.status === 201 && response.body.includes('"Status":"waiting"'), name, response.body);
+      expectResponse(response.body.includes(`"ID":"${id}"`), name, response.body);
       return 1;
     },
   };
@@ -60,7 +60,7 @@ export function createMany(workers: number): SlctWorkload {
       const { Answers = [] } = JSON.parse(body.toString()) as { Answers?: { Status: number; Body: { ID: string } }[] };
       // With many connections, a node has more commands open than it takes.
       const isRight = (id: string, n: number) => Answers[n]?.Body.ID === id || Answers[n]?.Status === 503;
-      expectAnswer(ids.every(isRight), name, body);
+      expectResponse(ids.every(isRight), name, body);
       return Answers.filter(({ Status }) => Status === 201).length;
     },
   };
@@ -82,11 +82,11 @@ export function rendezvous(connections: number): SlctWorkload {
       const value = `{"n":${round},"text":"${data}"}`;
       if (worker % 2 === 0) {
         const sent = await connection.request("POST", `/channel/${chan}/send?wait=30`, `{"Data":${value}}`);
-        expectAnswer(sent.status === 200 && sent.body.includes('"Ok":true'), "send", sent.body);
+        expectResponse(sent.status === 200 && sent.body.includes('"Ok":true'), "send", sent.body);
         return 1;
       }
       const received = await connection.request("POST", `/channel/${chan}/recv?wait=30`);
-      expectAnswer(received.status === 200 && received.body.includes(`"Data":${value}`), "recv", received.body);
+      expectResponse(received.status === 200 && received.body.includes(`"Data":${value}`), "recv", received.body);
       return 0;
     },
   };
@@ -104,13 +104,13 @@ export function steps(connections: number): SlctWorkload {
       const id = `${prefix}-${worker}.`;
       if (round === 0) {
         const created = await connection.request("PUT", `/state/${id}`, `{${again}}`);
-        expectAnswer(created.status === 201, "create", created.body);
+        expectResponse(created.status === 201, "create", created.body);
       }
       const polled = await connection.request("GET", `/state/poll?prefix=${id}&wait=30`);
       const lock = lockIn(polled.body);
-      expectAnswer(lock !== undefined && polled.body.includes(`"ID":"${id}"`), "poll", polled.body);
+      expectResponse(lock !== undefined && polled.body.includes(`"ID":"${id}"`), "poll", polled.body);
       const put = await connection.request("PUT", `/state/${id}`, `{"Lock":"${lock}",${again}}`);
-      expectAnswer(put.status === 200 && put.body.includes('"Status":"pending"'), "put back", put.body);
+      expectResponse(put.status === 200 && put.body.includes('"Status":"pending"'), "put back", put.body);
       return 1;
     },
   };
@@ -133,7 +133,7 @@ export function timers(connections: number): SlctWorkload {
     step: async (connection, worker, round) => {
       if (worker >= collectors) {
         const made = await connection.request("PUT", `/state/${prefix}${worker}-${round}`, body);
-        expectAnswer(made.status === 201 && made.body.includes('"Status":"waiting"'), "timer", made.body);
+        expectResponse(made.status === 201 && made.body.includes('"Status":"waiting"'), "timer", made.body);
         return 0;
       }
       const fired = await connection.request("GET", `/state/poll?prefix=${prefix}&wait=1&max=100&lease=3600`);
@@ -142,7 +142,7 @@ export function timers(connections: number): SlctWorkload {
       for (const { Selects, Results } of states) {
         const dueMs = Selects[0]?.Cases[0]?.At ?? Infinity;
         const lateMs = (Results[0]?.At ?? 0) - dueMs;
-        expectAnswer(lateMs >= 0, "timer (early)", lateMs);
+        expectResponse(lateMs >= 0, "timer (early)", lateMs);
         firedMs.push(lateMs);
         knownMs.push(nowMs - dueMs);
       }
@@ -169,11 +169,11 @@ export function reads(name: string, bytes: number, connections: number): SlctWor
     setup: async (connection) => {
       const body = `{"Data":"${data}","Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"${id}"}]}]}`;
       const made = await connection.request("PUT", `/state/${id}`, body);
-      expectAnswer(made.status === 201, "create", made.body);
+      expectResponse(made.status === 201, "create", made.body);
     },
     step: async (connection) => {
       const got = await connection.request("GET", `/state/${id}`);
-      expectAnswer(got.status === 200 && contains(got.body, wanted), "get", got.body);
+      expectResponse(got.status === 200 && contains(got.body, wanted), "get", got.body);
       return 1;
     },
   };
@@ -191,14 +191,14 @@ export function mixed(connections: number): SlctWorkload {
       const id = `${prefix}-${worker}-${round}.`;
       const body = `{"Data":"${data}","Selects":[{"ID":"1","Cases":[{"Op":4}]}]}`;
       const made = await connection.request("PUT", `/state/${id}`, body);
-      expectAnswer(made.status === 201 && made.body.includes('"Status":"pending"'), "create", made.body);
+      expectResponse(made.status === 201 && made.body.includes('"Status":"pending"'), "create", made.body);
       const got = await connection.request("GET", `/state/${id}`);
-      expectAnswer(got.status === 200 && got.body.includes('"Status":"pending"'), "get", got.body);
+      expectResponse(got.status === 200 && got.body.includes('"Status":"pending"'), "get", got.body);
       const polled = await connection.request("GET", `/state/poll?prefix=${id}&wait=30`);
       const lock = lockIn(polled.body);
-      expectAnswer(lock !== undefined && polled.body.includes(data), "poll", polled.body);
+      expectResponse(lock !== undefined && polled.body.includes(data), "poll", polled.body);
       const put = await connection.request("PUT", `/state/${id}`, `{"Lock":"${lock}","Data":"end"}`);
-      expectAnswer(put.status === 200 && put.body.includes('"Status":"done"'), "put back", put.body);
+      expectResponse(put.status === 200 && put.body.includes('"Status":"done"'), "put back", put.body);
       return 4;
     },
   };

@@ -19,7 +19,7 @@ export interface Order {
   readonly input: unknown;
 }
 
-export interface Answer {
+export interface DbosResponse {
   readonly id: string;
   readonly result: unknown;
 }
@@ -133,6 +133,6 @@ process.on("message", ({ program, id, input }: Order) => {
   if (program === "add")
     registered ??= dbos.registerQueue("queue", { globalConcurrency: queueConcurrency, minPollingIntervalMs: pollMs });
   const run = () => programs[program](id, input as never);
-  void (registered?.then(run) ?? run()).then((result) => process.send?.({ id, result } satisfies Answer));
+  void (registered?.then(run) ?? run()).then((result) => process.send?.({ id, result } satisfies DbosResponse));
 });
 process.send?.("ready");

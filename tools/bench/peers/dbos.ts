@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import type { Engine } from "../workflows/engine.js";
 import { startWorker } from "../workflows/worker-process.js";
-import type { Answer, Order } from "./dbos-worker.js";
+import type { DbosResponse, Order } from "./dbos-worker.js";
 import { install } from "./packages.js";
 import { openPostgres } from "./postgres.js";
 
@@ -18,13 +18,13 @@ export async function openDbos({ dir, cache }: { readonly dir: string; readonly 
   const env = { ...process.env, BENCH_DATABASE: postgres.url, DO_NOT_TRACK: "1" };
   const worker = await startWorker(new URL("dbos-worker.js", import.meta.url), [home], { env });
   const waiting = new Map<string, (result: unknown) => void>();
-  worker.child.on("message", ({ id, result }: Answer) => {
+  worker.child.on("message", ({ id, result }: DbosResponse) => {
     waiting.get(id)?.(result);
     waiting.delete(id);
   });
   const remote = (program: Order["program"]) => (id: string, input?: unknown) =>
-    new Promise((answer) => {
-      waiting.set(id, answer);
+    new Promise((response) => {
+      waiting.set(id, response);
       worker.child.send({ program, id, input } satisfies Order);
     });
   return {

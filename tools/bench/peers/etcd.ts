@@ -11,7 +11,7 @@ import { GrpcConnection } from "./grpc.js";
 import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
 import { sum } from "../load/statistics.js";
 import { metric } from "../load/usage.js";
-import { expectAnswer, freshPrefix, contains, textOf, type Subject, type Workload } from "../load/workload.js";
+import { expectResponse, freshPrefix, contains, textOf, type Subject, type Workload } from "../load/workload.js";
 
 const size = 3;
 /** The largest size that etcd recommends, so that the database does not become full during a run. */
@@ -86,9 +86,9 @@ export function etcdPut(name: string, bytes: number, workers: number): Workload<
     independent: true,
     step: async (connection, worker, round) => {
       const key = field(1, Buffer.from(`${prefix}-${worker}-${round}`));
-      const answer = await connection.call(put, Buffer.concat([key, value]));
+      const response = await connection.call(put, Buffer.concat([key, value]));
       // A PutResponse begins with field 1, the header with the revision.
-      expectAnswer(answer[0] === 0x0a && answer.length > 10, name, answer);
+      expectResponse(response[0] === 0x0a && response.length > 10, name, response);
       return 1;
     },
   };
@@ -106,8 +106,8 @@ export function etcdPutMany(count: number, workers: number): Workload<GrpcConnec
       const keys = Array.from({ length: count }, (_, n) => field(1, Buffer.from(`${prefix}-${worker}-${round}-${n}`)));
       // Field 2 of a transaction is an operation, and field 2 of that is a put.
       const puts = keys.map((key) => field(2, field(2, Buffer.concat([key, value]))));
-      const answer = await connection.call(txn, Buffer.concat(puts));
-      expectAnswer(answer[0] === 0x0a && answer.length > 6 * count, name, answer);
+      const response = await connection.call(txn, Buffer.concat(puts));
+      expectResponse(response[0] === 0x0a && response.length > 6 * count, name, response);
       return count;
     },
   };
@@ -123,8 +123,8 @@ export function etcdGet(name: string, bytes: number, workers: number): Workload<
     independent: true,
     setup: async (connection) => void (await connection.call(put, Buffer.concat([key, field(2, data)]))),
     step: async (connection) => {
-      const answer = await connection.call(range, key);
-      expectAnswer(contains(answer, data), name, answer);
+      const response = await connection.call(range, key);
+      expectResponse(contains(response, data), name, response);
       return 1;
     },
   };

@@ -31,8 +31,8 @@ export async function openPostgres(parent: string): Promise<PeerProcess & { read
   const command = [join(programs, "postgres"), "-D", "data", "-k", "", ...address, ...sizes];
   // After SIGKILL, its shared memory would stay behind.
   const server = await startPeer({ dir, name: "postgres", command, user, killSignal: "SIGQUIT" });
-  const answers = () => Promise.resolve(spawnSync(join(programs, "pg_isready"), address).status === 0 || undefined);
-  if (await poll(answers, readyMs))
+  const responds = () => Promise.resolve(spawnSync(join(programs, "pg_isready"), address).status === 0 || undefined);
+  if (await poll(responds, readyMs))
     return { ...server, url: `postgres://bench:${password}@${loopback}:${port}/postgres` };
   await server.stop();
   throw new Error(`PostgreSQL is not ready:\n${logTail(server)}`);

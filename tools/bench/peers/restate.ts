@@ -7,7 +7,7 @@ import { startWorker, type WorkerProcess } from "../workflows/worker-process.js"
 import { install } from "./packages.js";
 import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
 import type { Awaiting } from "./restate-service.js";
-import { expectAnswer, freshPrefix, textOf, type Subject, type Workload } from "../load/workload.js";
+import { expectResponse, freshPrefix, textOf, type Subject, type Workload } from "../load/workload.js";
 
 const versions = {
   "@restatedev/restate-server": "1.7.12",
@@ -150,12 +150,12 @@ export function restatePairs(restate: Restate, connections: number): Workload<Co
       const value = JSON.stringify({ key, text });
       if (worker % 2 === 0) {
         const got = await connection.request("POST", "/bench/pair", JSON.stringify({ key }));
-        expectAnswer(got.status === 200 && got.body.includes(value), "pair", got.body);
+        expectResponse(got.status === 200 && got.body.includes(value), "pair", got.body);
         return 1;
       }
       const awakeable = await restate.awaiting(key);
       const resolved = await connection.request("POST", `/restate/awakeables/${awakeable}/resolve`, value);
-      expectAnswer(resolved.status === 202 || resolved.status === 200, "resolve", resolved.body);
+      expectResponse(resolved.status === 202 || resolved.status === 200, "resolve", resolved.body);
       return 0;
     },
   };
@@ -170,9 +170,9 @@ export function restateSteps(bytes: number, connections: number): Workload<Conne
     name: "object call 10 KB",
     workers: connections,
     step: async (connection, worker, round) => {
-      const answer = await connection.request("POST", `/store/${prefix}-${worker}/step`, body);
+      const response = await connection.request("POST", `/store/${prefix}-${worker}/step`, body);
       const before = round === 0 ? 0 : bytes;
-      expectAnswer(answer.status === 200 && answer.body.toString() === `${before}`, "step", answer.body);
+      expectResponse(response.status === 200 && response.body.toString() === `${before}`, "step", response.body);
       return 1;
     },
   };
@@ -185,8 +185,8 @@ export function restateTimers(connections: number): Workload<Connection> {
     workers: connections,
     step: async (connection, worker, round) => {
       const key = `${prefix}-${worker}-${round}`;
-      const answer = await connection.request("POST", "/bench/nap", JSON.stringify({ key }));
-      expectAnswer(answer.status === 200 && answer.body.includes(key), "nap", answer.body);
+      const response = await connection.request("POST", "/bench/nap", JSON.stringify({ key }));
+      expectResponse(response.status === 200 && response.body.includes(key), "nap", response.body);
       return 1;
     },
   };

@@ -14,7 +14,7 @@ import type { Committed, Node } from "../../../cluster/node.js";
 import type { Command } from "../../../select/command.js";
 import { loopback } from "../../../src/cli/local/free-ports.js";
 
-const answer = {
+const response = {
   kind: "put",
   created: true,
   status: "waiting",
@@ -38,7 +38,7 @@ function api(): Server {
   let index = 0;
   const submit = (command: Command): Promise<Committed> => {
     const id = "id" in command ? String(command.id) : "";
-    return Promise.resolve({ index: ++index, outcome: { ok: true, answer: { id, ...answer } } });
+    return Promise.resolve({ index: ++index, outcome: { ok: true, answer: { id, ...response } } });
   };
   // A PUT uses only these members of a node.
   const node = { id: "n1", appliedIndex: 1, clusterVersion: 2, submit } as Partial<Node> as Node;

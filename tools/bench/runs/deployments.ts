@@ -8,7 +8,7 @@ import { Outside } from "../../outside.js";
 import * as storm from "../../chaos/storm-processes.js";
 import type { Found } from "../figures.js";
 import { median, summarize } from "../load/statistics.js";
-import { expectAnswer } from "../load/workload.js";
+import { expectResponse } from "../load/workload.js";
 import type { BenchOptions } from "../options.js";
 import type { SlctCluster } from "../slct.js";
 
@@ -76,7 +76,7 @@ export async function deployments(cluster: SlctCluster, options: BenchOptions, f
     await pause((own * seconds * 1000) / clients);
     for (let n = own; phase !== "over"; n += clients) {
       const [beganMs, kind, path] = [performance.now(), own % kinds.length, `${own % kinds.length} ${n % 6}`];
-      expectAnswer((await kinds[kind]?.({ url: outside.url, n })) === true, `process ${n}`, `wrong for kind ${kind}`);
+      expectResponse((await kinds[kind]?.({ url: outside.url, n })) === true, `process ${n}`, `wrong for kind ${kind}`);
       const tookMs = performance.now() - beganMs;
       if (phase === "undisturbed") usual.set(path, [...(usual.get(path) ?? []), tookMs]);
       else if (phase !== "warmup") delays.push(tookMs - median(usual.get(path) ?? [0]));

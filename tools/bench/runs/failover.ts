@@ -3,11 +3,11 @@
  * every acknowledged state still exists.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Answer, Connection } from "../load/connection.js";
+import type { BenchResponse, Connection } from "../load/connection.js";
 import type { Found } from "../figures.js";
 import { longestGap, sum, summarize } from "../load/statistics.js";
 import type { SlctCluster } from "../slct.js";
-import { expectAnswer, freshPrefix, textOf } from "../load/workload.js";
+import { expectResponse, freshPrefix, textOf } from "../load/workload.js";
 
 const watchMs = 4000;
 const settleMs = 1000;
@@ -92,7 +92,7 @@ class Writers {
       const from: string = cursor === "" ? "" : `&cursor=${encodeURIComponent(cursor)}`;
       const path = `/state?prefix=${this.#prefix}-&limit=${pageStates}${from}`;
       const { status, body } = await connection.request("GET", path);
-      expectAnswer(status === 200, "list", body);
+      expectResponse(status === 200, "list", body);
       const page = JSON.parse(body.toString()) as { States: { ID: string }[]; Cursor: string | null };
       for (const { ID } of page.States) {
         const [writer, count] = ID.split("-").slice(-2).map(Number);
@@ -111,10 +111,10 @@ class Writers {
       const id = `${this.#prefix}-${writer}-${this.#counts[writer]}`;
       const deadline = performance.now() + retryMsMax;
       for (;;) {
-        const answer = await this.#try(connections, at, id);
-        if (answer?.status === 201 || answer?.status === 200) break;
-        expectAnswer(answer === undefined || answer.status >= 500, "create", answer?.body);
-        expectAnswer(performance.now() < deadline, `create within ${retryMsMax} ms`, answer?.body);
+        const response = await this.#try(connections, at, id);
+        if (response?.status === 201 || response?.status === 200) break;
+        expectResponse(response === undefined || response.status >= 500, "create", response?.body);
+        expectResponse(performance.now() < deadline, `create within ${retryMsMax} ms`, response?.body);
         at++;
         await pause(retryMs);
       }
@@ -125,7 +125,7 @@ class Writers {
   }
 
   /** @returns undefined when there is no answer, because the node is down */
-  async #try(connections: Map<number, Connection>, at: number, id: string): Promise<Answer | undefined> {
+  async #try(connections: Map<number, Connection>, at: number, id: string): Promise<BenchResponse | undefined> {
     const node = at % this.#cluster.apis.length;
     try {
       const connection = connections.get(node) ?? (await this.#cluster.open(node));

@@ -6,7 +6,7 @@ import { storeName } from "../../../cluster/snapshots/install.js";
 import { poll } from "../../../src/cli/local/cluster-status.js";
 import type { Found, Values } from "../figures.js";
 import { diskBytes, usageOf } from "../load/usage.js";
-import { expectAnswer } from "../load/workload.js";
+import { expectResponse } from "../load/workload.js";
 import { isChosen, type BenchOptions } from "../options.js";
 import type { SlctCluster } from "../slct.js";
 import { signalled } from "../workflows/definitions.js";
@@ -85,7 +85,7 @@ async function fill(
 async function untilCounted(cluster: SlctCluster, status: Filling["status"], runs: number): Promise<void> {
   const count = async () => Math.min(...(await cluster.metrics(`slct_states{status="${status}"}`)));
   const isReached = await poll(async () => (await count()) >= runs || undefined, settleMsMax);
-  expectAnswer(isReached === true, `the count of ${runs} runs that are ${status}`, await count());
+  expectResponse(isReached === true, `the count of ${runs} runs that are ${status}`, await count());
 }
 
 /**

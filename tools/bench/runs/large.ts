@@ -7,7 +7,7 @@ import { closedLoop, machineClock, openLoop, Samples } from "../load/loops.js";
 import { isChosen, type BenchOptions } from "../options.js";
 import type { SlctCluster } from "../slct.js";
 import { usageOf } from "../load/usage.js";
-import { expectAnswer, freshPrefix, textOf, type Step } from "../load/workload.js";
+import { expectResponse, freshPrefix, textOf, type Step } from "../load/workload.js";
 import { create } from "../load/workloads.js";
 
 /** Sizes of `Data`. The whole body must be below the limit of 4 MiB. */
@@ -70,8 +70,8 @@ function largeCreate(bytes: number): Step<Connection> {
   const body = `{"Data":"${textOf(bytes)}","Selects":[{"ID":"1","Cases":[{"Op":1}]}]}`;
   return async (connection, worker, round) => {
     const id = `${prefix}-${worker}-${round}`;
-    const answer = await putUntilAccepted(connection, `/state/${id}`, body);
-    expectAnswer(answer.status === 201 && answer.body.includes(`"ID":"${id}"`), "create", answer.body);
+    const response = await putUntilAccepted(connection, `/state/${id}`, body);
+    expectResponse(response.status === 201 && response.body.includes(`"ID":"${id}"`), "create", response.body);
     return 1;
   };
 }

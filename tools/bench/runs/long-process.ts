@@ -6,7 +6,7 @@ import { process as durable, worker } from "../../../sdk/sdk.js";
 import type { Found } from "../figures.js";
 import { sum } from "../load/statistics.js";
 import { ownCpuSeconds, usageOf, writtenBytes } from "../load/usage.js";
-import { expectAnswer, freshPrefix } from "../load/workload.js";
+import { expectResponse, freshPrefix } from "../load/workload.js";
 import type { SlctCluster } from "../slct.js";
 
 const stepBytes = 4096;
@@ -32,7 +32,7 @@ interface Reading {
   readonly written: readonly number[];
 }
 
-export async function longProcess(cluster: SlctCluster, steps: number, found: Found): Promise<void> {
+export async function longRun(cluster: SlctCluster, steps: number, found: Found): Promise<void> {
   if (steps < 2 * window) throw new Error(`--process must be at least ${2 * window}`);
   await untilQuiet(cluster);
   const leader = cluster.ids.indexOf(await cluster.leader());
@@ -64,7 +64,7 @@ export async function longProcess(cluster: SlctCluster, steps: number, found: Fo
   const client = createClient({ endpoints });
   const length = await client.result(await client.start(pages));
   await running.stop();
-  expectAnswer(length === (steps + 1) * stepBytes, "the process", String(length));
+  expectResponse(length === (steps + 1) * stepBytes, "the process", String(length));
   const [begin, early, late, end] = readings as [Reading, Reading, Reading, Reading];
   const micros = (from: Reading, to: Reading) => ((to.cpuSeconds - from.cpuSeconds) * 1e6) / window;
   const written = (from: Reading, to: Reading, count: number) =>

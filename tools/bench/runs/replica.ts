@@ -133,7 +133,7 @@ function follow(disk: Disk, port: number): (one: Waiting) => void {
 
 function serve(port: number, take: (one: Waiting) => void): void {
   let ids = 0;
-  const answer = (response: ServerResponse, url: string) => () => {
+  const respond = (response: ServerResponse, url: string) => () => {
     const text = JSON.stringify({ ID: url.slice(url.lastIndexOf("/") + 1), Status: "waiting" });
     response.writeHead(201, { "content-type": "application/json", "content-length": text.length }).end(text);
   };
@@ -143,7 +143,7 @@ function serve(port: number, take: (one: Waiting) => void): void {
     request.on("end", () => {
       const body = Buffer.concat(chunks);
       const proposal = { id: ids++, sum: crc32(body), record: JSON.parse(body.toString()) as unknown };
-      take({ proposal, commit: answer(response, request.url ?? "") });
+      take({ proposal, commit: respond(response, request.url ?? "") });
     });
   }).listen(port, loopback);
 }

@@ -1,6 +1,6 @@
 /** Ways to fill the service with many items. Each has an operation whose cost must not depend on their number. */
 import type { Connection } from "../load/connection.js";
-import { expectAnswer, textOf, type Workload } from "../load/workload.js";
+import { expectResponse, textOf, type Workload } from "../load/workload.js";
 import { lockIn } from "../load/workloads.js";
 
 export interface Scenario {
@@ -26,16 +26,16 @@ function anyOf(size: number): number {
 
 async function send(connection: Connection, chan: string): Promise<void> {
   const sent = await connection.request("POST", `/channel/${chan}/send?${wait}`, '{"Data":1}');
-  expectAnswer(sent.status === 200 && sent.body.includes('"Ok":true'), `send to ${chan}`, sent.body);
+  expectResponse(sent.status === 200 && sent.body.includes('"Ok":true'), `send to ${chan}`, sent.body);
 }
 
 /** Takes the oldest pending state below `prefix` and puts it back with `rest`. */
-async function pollAndPutBack(connection: Connection, prefix: string, rest: (id: string) => string): Promise<void> {
+async function pollAndCommit(connection: Connection, prefix: string, rest: (id: string) => string): Promise<void> {
   const polled = await connection.request("GET", `/state/poll?prefix=${prefix}&${wait}&lease=60`);
   const [lock, id] = [lockIn(polled.body), /"ID":"([^"]+)"/.exec(polled.body.toString("latin1"))?.[1]];
-  expectAnswer(lock !== undefined && id?.startsWith(prefix) === true, "poll", polled.body);
+  expectResponse(lock !== undefined && id?.startsWith(prefix) === true, "poll", polled.body);
   const put = await connection.request("PUT", `/state/${id}`, `{"Lock":"${lock}",${rest(id ?? "")}}`);
-  expectAnswer(put.status === 200 && put.body.includes(`"ID":"${id}"`), "put back", put.body);
+  expectResponse(put.status === 200 && put.body.includes(`"ID":"${id}"`), "put back", put.body);
 }
 
 const receive = (chan: string) => `"Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"${chan}"}]}]`;
@@ -51,7 +51,7 @@ export const scenarios: readonly Scenario[] = [
     probe: async (connection, size) => {
       const n = anyOf(size);
       await send(connection, `chan-${n}`);
-      await pollAndPutBack(connection, `parked-${n}.`, () => receive(`chan-${n}`));
+      await pollAndCommit(connection, `parked-${n}.`, () => receive(`chan-${n}`));
     },
   },
   {
@@ -59,7 +59,7 @@ export const scenarios: readonly Scenario[] = [
     smallest: 100,
     largest: 1_000_000,
     batch: (from, to) => spawn(from, to, (n) => `{"ID":"backlog-${n}",${atOnce}}`),
-    probe: (connection) => pollAndPutBack(connection, "backlog-", () => atOnce),
+    probe: (connection) => pollAndCommit(connection, "backlog-", () => atOnce),
   },
   {
     name: "channels",
@@ -73,7 +73,7 @@ export const scenarios: readonly Scenario[] = [
       const chan = `chan-${anyOf(size)}`;
       await send(connection, chan);
       const received = await connection.request("POST", `/channel/${chan}/recv?${wait}`);
-      expectAnswer(received.status === 200 && received.body.includes('"Data":1'), "recv", received.body);
+      expectResponse(received.status === 200 && received.body.includes('"Data":1'), "recv", received.body);
     },
   },
   {
@@ -83,7 +83,7 @@ export const scenarios: readonly Scenario[] = [
     batch: (from, to) => spawn(from, to, (n) => `{"ID":"waiter-${n}",${receive("hot")}}`),
     probe: async (connection) => {
       await send(connection, "hot");
-      await pollAndPutBack(connection, "waiter-", () => receive("hot"));
+      await pollAndCommit(connection, "waiter-", () => receive("hot"));
     },
   },
 ];

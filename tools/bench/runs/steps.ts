@@ -1,11 +1,11 @@
 /** Sends large requests, with small ones at the same time, to measure how long a large request blocks a node. */
 import { setTimeout as pause } from "node:timers/promises";
 import type { Found, Values } from "../figures.js";
-import type { Answer, Connection } from "../load/connection.js";
+import type { BenchResponse, Connection } from "../load/connection.js";
 import { fill } from "../load/fill.js";
 import { machineClock, openLoop, Samples } from "../load/loops.js";
 import { median, summarize } from "../load/statistics.js";
-import { expectAnswer, freshPrefix } from "../load/workload.js";
+import { expectResponse, freshPrefix } from "../load/workload.js";
 import { create, lockIn } from "../load/workloads.js";
 import { isChosen, type BenchOptions } from "../options.js";
 import type { SlctCluster } from "../slct.js";
@@ -14,7 +14,7 @@ interface Large {
   readonly name: string;
   /** Runs before the measurement. */
   readonly prepare?: (connection: Connection, id: string, cluster: SlctCluster) => Promise<unknown>;
-  readonly send: (connection: Connection, id: string) => Promise<Answer>;
+  readonly send: (connection: Connection, id: string) => Promise<BenchResponse>;
   /** Default: the value of `--rounds`. */
   readonly rounds?: number;
 }
@@ -49,7 +49,7 @@ const requests: readonly Large[] = [
   { name: "PUT, 1,024 states spawned", send: (connection, id) => put(connection, id, spawned(id)) },
   { name: "GET of 1,024 selects", prepare: putLarge, send: (one, id) => one.request("GET", `/state/${id}`) },
   { name: "lease of 1,024 selects", prepare: putLarge, send: lock },
-  { name: "put-back of 1,024 selects", prepare: putLarge, send: putBack },
+  { name: "put-back of 1,024 selects", prepare: putLarge, send: commit },
   {
     name: "DELETE of 1,024 selects",
     prepare: putLarge,
@@ -64,7 +64,7 @@ const requests: readonly Large[] = [
   },
 ];
 
-async function putBack(connection: Connection, id: string): Promise<Answer> {
+async function commit(connection: Connection, id: string): Promise<BenchResponse> {
   const token = lockIn((await lock(connection, id)).body);
   return put(connection, id, `"Lock":"${token}",${manySelects(id)}`);
 }
@@ -110,7 +110,7 @@ async function ofRequest(cluster: SlctCluster, large: Large, options: BenchOptio
       for (const id of ids) {
         const beganMs = performance.now();
         const { status, body } = await send(connection, id);
-        expectAnswer(status < 300, large.name, body);
+        expectResponse(status < 300, large.name, body);
         tookMs.push(performance.now() - beganMs);
         await pause(restMs);
       }

@@ -1,6 +1,6 @@
 /** The workloads of workflows. Each computes the result that a run must have, and compares it. */
 import { isDeepStrictEqual } from "node:util";
-import { expectAnswer, freshPrefix } from "../load/workload.js";
+import { expectResponse, freshPrefix } from "../load/workload.js";
 import {
   advance,
   cartAfter,
@@ -144,7 +144,7 @@ function queue(count: number): Run {
     await forAll(runs, ({ id, seed }) => queue.add(id, seed));
     await forAll(runs, async ({ id, seed }) => {
       const result = await queue.result(id);
-      expectAnswer(result === advance(seed), id, JSON.stringify(result));
+      expectResponse(result === advance(seed), id, JSON.stringify(result));
     });
   };
 }
@@ -175,5 +175,5 @@ async function order(programs: Programs): Promise<void> {
 async function check(wanted: unknown, run: (id: string) => Promise<unknown>): Promise<void> {
   const id = freshPrefix("run");
   const result = await run(id);
-  expectAnswer(isDeepStrictEqual(result, wanted), id, JSON.stringify(result));
+  expectResponse(isDeepStrictEqual(result, wanted), id, JSON.stringify(result));
 }

@@ -127,7 +127,7 @@ class Search<S, I, O> {
     this.#highest = Math.max(highest, call);
     const key = this.#key();
     if (this.#seen.has(key)) {
-      this.#putBack(call);
+      this.#commit(call);
       this.#state = before;
       this.#highest = highest;
       return false;
@@ -144,7 +144,7 @@ class Search<S, I, O> {
       const changed = this.#state !== last.before;
       this.#state = last.before;
       this.#highest = last.highest;
-      this.#putBack(last.call);
+      this.#commit(last.call);
       if (this.#calls[last.call]?.returnedMs !== Infinity) this.#open++;
       if (changed) return last.call;
     }
@@ -172,7 +172,7 @@ class Search<S, I, O> {
   }
 
   /** Undoes `#lift`. The linked list needs the opposite order for this. */
-  #putBack(call: number): void {
+  #commit(call: number): void {
     for (const event of [call + this.#calls.length, call]) {
       const [before, after] = [this.#previous[event] ?? none, this.#nextOf(event)];
       this.#next[before] = event;

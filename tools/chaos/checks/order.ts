@@ -5,21 +5,21 @@
 import type { Operation } from "./history.js";
 import type { Violation } from "../workload.js";
 
-type Answered = Operation & { readonly index: number };
+type Responded = Operation & { readonly index: number };
 
 /** Maximum number of reported violations. */
 const shownMax = 20;
 
 export function checkOrder(operations: readonly Operation[]): Violation[] {
-  const answered = operations.filter((one): one is Answered => one.end === "ok" && one.index !== undefined);
-  const byInvocation = [...answered].sort((a, b) => a.invokedMs - b.invokedMs);
-  const byReturn = [...answered].sort((a, b) => a.returnedMs - b.returnedMs);
+  const responded = operations.filter((one): one is Responded => one.end === "ok" && one.index !== undefined);
+  const byInvocation = [...responded].sort((a, b) => a.invokedMs - b.invokedMs);
+  const byReturn = [...responded].sort((a, b) => a.returnedMs - b.returnedMs);
   const found: Violation[] = [];
   let returned = 0;
-  let highest: Answered | undefined;
+  let highest: Responded | undefined;
   for (const one of byInvocation) {
     for (; (byReturn[returned]?.returnedMs ?? Infinity) < one.invokedMs; returned++) {
-      const before = byReturn[returned] as Answered;
+      const before = byReturn[returned] as Responded;
       if (highest === undefined || before.index > highest.index) highest = before;
     }
     if (highest === undefined) continue;
@@ -31,7 +31,7 @@ export function checkOrder(operations: readonly Operation[]): Violation[] {
   return found;
 }
 
-function say(one: Answered, before: Answered): string {
+function say(one: Responded, before: Responded): string {
   const [a, b] = [one, before].map(({ name, client, index }) => `${name} of ${client} at index ${index}`);
   return `${a} began ${Math.round(one.invokedMs - before.returnedMs)} ms after the end of ${b}`;
 }

@@ -86,7 +86,7 @@ export function checkCallbacks(ended: readonly (readonly [string, Ended])[], cal
 /** Answers with the next state; sometimes with an error, or not at all. */
 async function receiver(host: string, onCall: (state: Called) => void): Promise<Server> {
   const server = createServer((request, response) => {
-    const answer = (text: string) => {
+    const respond = (text: string) => {
       const state = JSON.parse(text) as Called & { readonly Callback: unknown };
       onCall(state);
       const dice = Math.random();
@@ -98,7 +98,7 @@ async function receiver(host: string, onCall: (state: Called) => void): Promise<
       return response.end(JSON.stringify({ Data: { n }, Selects: selects, Callback: state.Callback }));
     };
     // An incomplete request does not count as a call.
-    void read(request).then(answer, () => response.destroy());
+    void read(request).then(respond, () => response.destroy());
   });
   server.listen(0, host);
   await new Promise((resolve) => server.once("listening", resolve));

@@ -13,7 +13,7 @@ export const chargeRules = {
   "step-repeated": stepRepeated,
   "once-repeated": onceRepeated,
   "key-shared": keyShared,
-  "charge-undone": chargeUndone,
+  "charge-undone": chargeCompensated,
   "uuid-shared": uuidShared,
 } satisfies Record<string, Rule>;
 
@@ -78,11 +78,11 @@ function* keyShared(facts: Facts): Iterable<string> {
 }
 
 /** The charges in the output of a completed run stand, unless the operator has forced a repair that keeps them. */
-function* chargeUndone(facts: Facts): Iterable<string> {
+function* chargeCompensated(facts: Facts): Iterable<string> {
   for (const done of facts.all("completed")) {
     for (const receipt of leavesOf(done.output).filter((leaf) => typeof leaf === "string")) {
       const refund = facts.refundOf(receipt);
-      if (refund === undefined || facts.isForced(receipt, beginning, done) || isUndoneLater(facts, done, refund))
+      if (refund === undefined || facts.isForced(receipt, beginning, done) || isCompensatedLater(facts, done, refund))
         continue;
       yield `${done.run.ID} has completed with the charge ${receipt}, which is refunded`;
     }
@@ -90,7 +90,7 @@ function* chargeUndone(facts: Facts): Iterable<string> {
 }
 
 /** A result cannot be taken back. So a run is not at fault if the work that it has got or copied is undone after that. */
-function isUndoneLater(facts: Facts, done: EventOf<"completed">, refund: EventOf<"refunded">): boolean {
+function isCompensatedLater(facts: Facts, done: EventOf<"completed">, refund: EventOf<"refunded">): boolean {
   const charged = pathOfReceipt(refund.receipt);
   if (rootOf(charged) !== rootOf(done.run.path)) {
     const fork = facts.verbs.find(({ copy }) => copy === rootOf(done.run.path));

@@ -10,7 +10,7 @@ export const inputRules = {
   "signal-order": signalOrder,
   "input-twice": inputTwice,
   "booked-twice": bookedTwice,
-  "answer-untrue": answerUntrue,
+  "answer-untrue": responseUntrue,
   "approval-lost": approvalLost,
   "approval-stale": approvalStale,
 } satisfies Record<string, Rule>;
@@ -63,11 +63,11 @@ function* bookedTwice(facts: Facts): Iterable<string> {
 }
 
 /** The caller of a request gets the answer to its own question, and is not told that nobody took a request that the code took. */
-function* answerUntrue(facts: Facts): Iterable<string> {
-  for (const { value, answer } of facts.all("asked")) {
-    if (typeof answer === "string" && answer !== value) yield `"${value}" gets the answer to "${answer}"`;
+function* responseUntrue(facts: Facts): Iterable<string> {
+  for (const { value, answer: response } of facts.all("asked")) {
+    if (typeof response === "string" && response !== value) yield `"${value}" gets the answer to "${response}"`;
     const isTaken = facts.stored("wait").some((wait) => wait.value === value);
-    if (isTaken && (answer as { code?: string }).code === "not_ready")
+    if (isTaken && (response as { code?: string }).code === "not_ready")
       yield `"${value}" is taken, but its caller is told that it is not`;
   }
 }

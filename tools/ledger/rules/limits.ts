@@ -55,9 +55,9 @@ function* inTakes(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
 /** An attempt of the activity holds its place from its call to its answer. */
 function* inActivity(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
   for (const call of calls.filter(({ kind }) => kind === "bill")) {
-    const answers = facts.all("answer").filter((answer) => answer.call === call.index);
+    const responses = facts.all("answer").filter((response) => response.call === call.index);
     const holder = `${call.path} in call ${call.index}`;
-    for (const { index, atMs } of [call, ...answers]) yield { index, atMs, holder, path: call.path, key: "" };
+    for (const { index, atMs } of [call, ...responses]) yield { index, atMs, holder, path: call.path, key: "" };
   }
 }
 

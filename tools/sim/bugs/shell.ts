@@ -70,8 +70,8 @@ export const shellBugs: readonly Bug[] = [
   {
     name: "unknown-end-reported-as-empty",
     file: "cluster/requests/waits.ts",
-    find: "if (withdrawnIndex === undefined && wait.dropped === undefined && !handsOut) throw unknownEnd();",
-    replace: "if (withdrawnIndex !== undefined && wait.dropped === undefined && !handsOut) throw unknownEnd();",
+    find: "if (withdrawnIndex === undefined && wait.dropped === undefined && !delivers) throw unknownEnd();",
+    replace: "if (withdrawnIndex !== undefined && wait.dropped === undefined && !delivers) throw unknownEnd();",
     why: "a receive is told that there was no value, although it may get one",
   },
   {

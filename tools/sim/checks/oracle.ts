@@ -8,7 +8,7 @@
 import type { SlctError } from "../../../protocol/errors.js";
 import type { Origin } from "../../../cluster/codec.js";
 import type { Command } from "../../../select/command.js";
-import type { Effect, HandOut, Outcome } from "../../../select/outcome.js";
+import type { Effect, StateDelivery, Outcome } from "../../../select/outcome.js";
 import type { Committed } from "../../../cluster/node.js";
 import type { Index, NodeId } from "../../../raft/types.js";
 import { equal } from "./equal.js";
@@ -148,27 +148,27 @@ function problemOf(
   }
   if (!outcome.ok || index === attempt.index)
     return equal(current(replayed.outcome, leaseMs), outcome) ? undefined : "another outcome";
-  const { answer } = outcome;
+  const { answer: response } = outcome;
   const found = replayed.effects.some((effect) => {
     if (effect.kind === "answered")
-      return isMine(effect.holders) && answer.kind === "result" && equal(effect.result, answer.result);
-    if (effect.kind !== "granted" || answer.kind !== "handOuts" || !isMine(effect.demand.holders)) return false;
-    const handOuts = effect.handOuts.filter((one) => isCurrent(one, leaseMs));
-    return equal(handOuts, answer.handOuts);
+      return isMine(effect.holders) && response.kind === "result" && equal(effect.result, response.result);
+    if (effect.kind !== "granted" || response.kind !== "handOuts" || !isMine(effect.demand.holders)) return false;
+    const deliveries = effect.handOuts.filter((one) => isCurrent(one, leaseMs));
+    return equal(deliveries, response.handOuts);
   });
   return found ? undefined : "not served there";
 }
 
 /** A hand-out whose lease has ended does not count, because another worker may have the state by now. */
-function isCurrent({ state: { lock } }: HandOut, leaseMs: number): boolean {
+function isCurrent({ state: { lock } }: StateDelivery, leaseMs: number): boolean {
   return lock === undefined || lock.untilMs > leaseMs;
 }
 
 /** Removes hand-outs whose lease has ended, except from a repeated answer: those may be in use already. */
 function current(outcome: Outcome, leaseMs: number): Outcome {
   if (!outcome.ok || outcome.answer.kind !== "handOuts" || outcome.repeated === true) return outcome;
-  const { answer } = outcome;
-  return { ...outcome, answer: { ...answer, handOuts: answer.handOuts.filter((one) => isCurrent(one, leaseMs)) } };
+  const { answer: response } = outcome;
+  return { ...outcome, answer: { ...response, handOuts: response.handOuts.filter((one) => isCurrent(one, leaseMs)) } };
 }
 
 /** Whether the effect gives the request something that is still valid. */

@@ -56,7 +56,7 @@ export class Network {
     this.#schedule = options.schedule;
     this.#seed = streamSeed(options.seed, "network");
     this.#hosts = hosts;
-    this.#byId = new Map(hosts.map((host) => [host.id, host]));
+    this.#byId = new Map(hosts.map((context) => [context.id, context]));
     this.#breaksStream = options.breaksStream;
     this.#refuses = options.refuses;
     this.#onSent = options.onSent;
@@ -95,11 +95,11 @@ export class Network {
   }
 
   /** Makes `host` keep connections to `members` and refuse `removed`. */
-  setMembers(host: Host, members: readonly NodeId[], removed: readonly NodeId[]): void {
-    host.rule?.setMembers(members, removed);
+  setMembers(context: Host, members: readonly NodeId[], removed: readonly NodeId[]): void {
+    context.rule?.setMembers(members, removed);
     for (const link of this.#links) {
-      if (link.from === host && isWanted(link)) this.#dial(link);
-      else if (link.from === host || (link.to === host && removed.includes(link.from.id))) this.#break(link);
+      if (link.from === context && isWanted(link)) this.#dial(link);
+      else if (link.from === context || (link.to === context && removed.includes(link.from.id))) this.#break(link);
     }
   }
 
@@ -121,18 +121,18 @@ export class Network {
   }
 
   /** Connects `host` and the other nodes in both directions. Call it when its process has started. */
-  started(host: Host): void {
-    for (const link of this.#links) if (link.from === host || link.to === host) this.#dial(link);
+  started(context: Host): void {
+    for (const link of this.#links) if (link.from === context || link.to === context) this.#dial(link);
   }
 
   /** Call it when the process of `host` has ended. `polite`: its last frames arrive, and the others learn of it at once. */
-  stopped(host: Host, polite: boolean): void {
+  stopped(context: Host, polite: boolean): void {
     for (const link of this.#links) {
-      if (link.from === host) {
+      if (link.from === context) {
         link.up = false;
         if (!polite) link.generation += 1;
-        link.to.rule?.disconnected(host.id);
-      } else if (link.to === host && link.up) {
+        link.to.rule?.disconnected(context.id);
+      } else if (link.to === context && link.up) {
         const { generation } = link;
         const noticeMs = polite ? this.#config.latencyMinMs : this.#config.silentMs;
         this.#loop.after(noticeMs, () => link.generation === generation && this.#break(link));

@@ -8,20 +8,20 @@ import type { Verdict } from "../checks/verdict.js";
 
 /** @param isGone whether the process has ended. Then all calls are ignored */
 export function peersOf(
-  host: Host,
+  context: Host,
   { network, verdict, isGone }: { network: Network; verdict: Verdict; isGone: () => boolean },
 ): Awaited<ReturnType<OpenLinks>> {
   return {
     send: (to, frame) => {
-      if (!isGone()) verdict.guard(() => network.send(host, to, frame));
+      if (!isGone()) verdict.guard(() => network.send(context, to, frame));
     },
-    isUp: (to) => network.isUp(host, to),
-    versionOf: (id) => host.rule?.versionOf(id) ?? 0,
+    isUp: (to) => network.isUp(context, to),
+    versionOf: (id) => context.rule?.versionOf(id) ?? 0,
     setMembers: (members, removed) => {
       const ids = members.map(({ id }) => id);
-      if (!isGone()) network.setMembers(host, ids, removed);
+      if (!isGone()) network.setMembers(context, ids, removed);
     },
-    pull: (from, path, signal) => network.pull(host, from, path, signal),
+    pull: (from, path, signal) => network.pull(context, from, path, signal),
     queuedBytes: () => 0,
     close: () => Promise.resolve(),
   };

@@ -13,8 +13,8 @@ import type { World } from "./world.js";
 export function runClaim(world: World, command: CommandOf<"claim">, token: (id: string) => string): Verdict {
   const claimed = calledOf(world, command.ids);
   for (const state of claimed) lease(world, state, { token: token(state.id), leaseMs: command.leaseMs });
-  return accept((answer) => {
-    const got = answer.kind === "handOuts" ? answer.handOuts.map(({ state }) => state.id) : undefined;
+  return accept((response) => {
+    const got = response.kind === "handOuts" ? response.handOuts.map(({ state }) => state.id) : undefined;
     demand(canon(got) === canon(claimed.map(({ id }) => id)), `claimed ${canon(got)}`);
   });
 }

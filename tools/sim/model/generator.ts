@@ -190,7 +190,7 @@ function cancelOf({ random }: Context, state: ModelState | undefined): readonly 
     .concat(random.chance(0.01) ? ["9"] : []);
 }
 
-export function putBackOf(context: Context): PutCommand {
+export function commitOf(context: Context): PutCommand {
   const { random } = context;
   const state = stateOf(context, (one) => one.lock !== undefined);
   const cancel = cancelOf(context, state);

@@ -5,7 +5,7 @@
  * entry the engine may choose. So the model does not predict the hand-outs, but checks that no state and no demand was
  * passed over.
  */
-import type { HandOut } from "../../../select/outcome.js";
+import type { StateDelivery } from "../../../select/outcome.js";
 import { demand } from "./model-error.js";
 import { placesOf } from "./places.js";
 import type { ModelDemand, ModelState } from "./records.js";
@@ -14,7 +14,7 @@ import type { World } from "./world.js";
 /** The states that one demand got in this entry. */
 export interface GrantSeen {
   readonly to: ModelDemand;
-  readonly handOuts: readonly HandOut[];
+  readonly handOuts: readonly StateDelivery[];
 }
 
 export function takes(wanted: ModelDemand, state: ModelState): boolean {
@@ -51,11 +51,11 @@ export function lease(
 
 /** @param seen all hand-outs of this entry, in any order */
 export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: string) => string): void {
-  for (const { to, handOuts } of seen) {
+  for (const { to, handOuts: deliveries } of seen) {
     let before = -1;
-    demand(handOuts.length > 0, "a grant of nothing");
-    demand(handOuts.length <= to.slots, `${handOuts.length} states for a demand of ${to.slots}`);
-    for (const { state } of handOuts) {
+    demand(deliveries.length > 0, "a grant of nothing");
+    demand(deliveries.length <= to.slots, `${deliveries.length} states for a demand of ${to.slots}`);
+    for (const { state } of deliveries) {
       const known = world.states.get(state.id);
       demand(known && isPending(known), `${state.id} was handed out and is not pending`);
       demand(takes(to, known), `${state.id} was handed to a demand that does not match it`);
@@ -68,13 +68,13 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
       demand(!isAwaited || to.kind === "state", `${state.id}: a poll has got it before the request that waits for it`);
     }
   }
-  for (const { to, handOuts } of seen) {
-    for (const { state } of handOuts) {
+  for (const { to, handOuts: deliveries } of seen) {
+    for (const { state } of deliveries) {
       const known = world.states.get(state.id);
       demand(known && isPending(known), `${state.id} was handed out twice`);
       lease(world, known, { token: tokenOf(state.id), leaseMs: to.leaseMs });
     }
-    to.slots -= handOuts.length;
+    to.slots -= deliveries.length;
     if (to.kind !== "callback" || to.slots === 0) world.demands = world.demands.filter((one) => one !== to);
   }
   for (const state of world.states.values()) {

@@ -7,7 +7,7 @@
  * and takes.ts.
  */
 import type { Command, Entry } from "../../../select/command.js";
-import type { Answer, Applied } from "../../../select/outcome.js";
+import type { EngineResponse, Applied } from "../../../select/outcome.js";
 import type { Ref } from "../../../select/types.js";
 import { runClaim, runHold } from "./claims.js";
 import { closeAtEnds, isOver, resumeDue } from "./ends.js";
@@ -79,30 +79,34 @@ export class Model {
   #repeat(command: Command): Verdict | undefined {
     const { memory, states } = this.world;
     const { outcome } = this.#seen.applied;
-    const repeated = (test: (answer: Answer) => void) =>
-      accept((answer) => {
+    const repeated = (test: (response: EngineResponse) => void) =>
+      accept((response) => {
         demand(outcome.ok && outcome.repeated, "a repeated request must say so");
-        test(answer);
+        test(response);
       });
     const key = memoryKey(command);
     if (key !== undefined && memory.has(key)) {
       this.#recalled = true;
       const known = memory.get(key);
       if (known !== undefined) {
-        return repeated((answer) => demand(memoOf(answer) === known, `${key}: ${memoOf(answer)}, first was ${known}`));
+        return repeated((response) =>
+          demand(memoOf(response) === known, `${key}: ${memoOf(response)}, first was ${known}`),
+        );
       }
       const first = this.world.demands.find((one) => one.memory === key)?.otherwise;
       if ("wait" in command && command.wait) this.#join(key, command.wait.ref);
       else if (first === undefined) return refuse("not_ready");
-      else return repeated((answer) => demand(memoOf(answer) === first, `${key}: the PUT was answered ${first}`));
-      return repeated((answer) => demand(answer.kind === "parked", `${key}: must join the first request`));
+      else return repeated((response) => demand(memoOf(response) === first, `${key}: the PUT was answered ${first}`));
+      return repeated((response) => demand(response.kind === "parked", `${key}: must join the first request`));
     }
     if ((command.kind !== "put" && command.kind !== "patch") || command.lock === undefined) return undefined;
     const state = states.get(command.id);
     const last = state?.lastPut;
     if (!last || last.lock !== command.lock || last.digest !== command.digest) return undefined;
     if (state.lock?.token === command.lock && this.#now <= state.lock.untilMs) renew(this.world, state);
-    return repeated((answer) => demand(canon(putOf(answer)) === last.answer, `put-back repeated: ${canon(answer)}`));
+    return repeated((response) =>
+      demand(canon(putOf(response)) === last.answer, `put-back repeated: ${canon(response)}`),
+    );
   }
 
   #join(key: string, ref: Ref): void {
@@ -166,14 +170,14 @@ export class Model {
     if (objections.size > 0 || !state) return { refuse: objections };
     runVerb(this.world, command, state, () => this.#token(state.id));
     const byHand = command.kind === "lock" && command.lock === undefined;
-    return accept((answer) => {
-      demand((answer.kind === "handOuts") === byHand, `${command.kind} answered ${answer.kind}`);
-      if (answer.kind === "state") {
-        demand(answer.version === state.version, `answer version ${answer.version}, must be ${state.version}`);
+    return accept((response) => {
+      demand((response.kind === "handOuts") === byHand, `${command.kind} answered ${response.kind}`);
+      if (response.kind === "state") {
+        demand(response.version === state.version, `answer version ${response.version}, must be ${state.version}`);
       }
-      if (answer.kind === "lease") {
+      if (response.kind === "lease") {
         const { lock } = state;
-        demand(answer.token === lock?.token && answer.untilMs === lock.untilMs, "another lease than the one held");
+        demand(response.token === lock?.token && response.untilMs === lock.untilMs, "another lease than the one held");
       }
     });
   }
@@ -198,7 +202,7 @@ export class Model {
       else state.pendingSince ??= world.index;
     }
     grant(world, this.#grants(), (id) => this.#token(id));
-    this.#checkAnswered();
+    this.#checkResponded();
     for (const state of world.touched) {
       if (!world.states.has(state.id) || state.anonymous) continue;
       state.version += 1;
@@ -241,16 +245,16 @@ export class Model {
     const { effects, outcome } = this.#seen.applied;
     const found: GrantSeen[] = [];
     const own = this.#recalled ? undefined : this.#ownDemand(this.#entry.command);
-    const answer = outcome.ok ? outcome.answer : undefined;
-    if (own && answer?.kind === "handOuts" && answer.handOuts.length > 0) {
-      found.push({ to: own, handOuts: answer.handOuts });
+    const response = outcome.ok ? outcome.answer : undefined;
+    if (own && response?.kind === "handOuts" && response.handOuts.length > 0) {
+      found.push({ to: own, handOuts: response.handOuts });
     }
-    if (own && own.kind !== "state") this.#checkOldest(own, answer);
+    if (own && own.kind !== "state") this.#checkOldest(own, response);
     const granted = effects.some(
       (effect) => effect.kind === "granted" && sameHolders(effect.demand.holders, own?.holders),
     );
-    if (own && (answer?.kind !== "handOuts" || answer.handOuts.length > 0)) {
-      if (answer?.kind === "parked" || answer?.kind === "handOuts" || granted) world.demands.push(own);
+    if (own && (response?.kind !== "handOuts" || response.handOuts.length > 0)) {
+      if (response?.kind === "parked" || response?.kind === "handOuts" || granted) world.demands.push(own);
     }
     for (const effect of effects) {
       if (effect.kind !== "granted") continue;
@@ -278,10 +282,10 @@ export class Model {
     if (one.memory !== undefined && world.memory.has(one.memory)) world.memory.set(one.memory, one.otherwise);
   }
 
-  #checkOldest(own: ModelDemand, answer: Answer | undefined): void {
+  #checkOldest(own: ModelDemand, response: EngineResponse | undefined): void {
     const { command } = this.#entry;
     const due = oldestPending(this.world, own).map((state) => state.pendingSince);
-    const direct = answer?.kind === "handOuts" ? answer.handOuts : [];
+    const direct = response?.kind === "handOuts" ? response.handOuts : [];
     const later = this.#seen.applied.effects.flatMap((effect) =>
       effect.kind === "granted" && sameHolders(effect.demand.holders, own.holders) ? effect.handOuts : [],
     );
@@ -289,7 +293,7 @@ export class Model {
     demand(canon(got) === canon(due), `handed ${canon(got)}, the oldest pending are of entries ${canon(due)}`);
     const enough = own.kind === "poll" ? due.length > 0 : due.length === own.slots;
     const parks = command.kind === "demand" && command.park && !enough;
-    demand((answer?.kind === "parked") === parks, `a demand answered ${answer?.kind}`);
+    demand((response?.kind === "parked") === parks, `a demand answered ${response?.kind}`);
     if (!parks && own.kind === "callback") own.slots = due.length;
   }
 
@@ -314,7 +318,7 @@ export class Model {
     };
   }
 
-  #checkAnswered(): void {
+  #checkResponded(): void {
     const seen = this.#seen.applied.effects.flatMap((effect) => (effect.kind === "answered" ? [effect] : []));
     demand(seen.length === this.world.answered.length, `${seen.length} plain requests answered`);
     for (const { state, result } of this.world.answered) {
@@ -325,11 +329,11 @@ export class Model {
     }
   }
 
-  #remember(answer: Answer): void {
+  #remember(response: EngineResponse): void {
     const key = memoryKey(this.#entry.command);
     if (key === undefined) return;
-    if (answer.kind !== "parked") this.#keep(key, memoOf(answer));
-    else if (answer.put) this.#keep(key, undefined);
+    if (response.kind !== "parked") this.#keep(key, memoOf(response));
+    else if (response.put) this.#keep(key, undefined);
     else this.world.memory.set(key, undefined);
   }
 

@@ -20,7 +20,9 @@ export function runChan(world: World, command: Of<"make" | "close" | "drop">, ac
       const objection = objectToMake(world, command);
       if (objection) return refuse(objection);
       const created = make(world, command);
-      return accept((answer) => demand(answer.kind === "chan" && answer.created === created, "make: wrong created"));
+      return accept((response) =>
+        demand(response.kind === "chan" && response.created === created, "make: wrong created"),
+      );
     }
     case "close":
       return world.close(command.chan, textOf(command.value)) ? accept() : refuse("closed");
@@ -58,9 +60,9 @@ export function runSelect(world: World, command: Of<"select">): Verdict {
     remove(world, state);
     return refuse("not_ready");
   }
-  return accept((answer) => {
-    demand(answer.kind === (own ? "result" : "parked"), `select answered ${answer.kind}`);
-    if (own && answer.kind === "result") demand(sameResult(own.result, answer.result), "select: another result");
+  return accept((response) => {
+    demand(response.kind === (own ? "result" : "parked"), `select answered ${response.kind}`);
+    if (own && response.kind === "result") demand(sameResult(own.result, response.result), "select: another result");
   });
 }
 

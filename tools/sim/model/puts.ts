@@ -4,7 +4,7 @@
 import type { ErrorCode } from "../../../protocol/errors.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
 import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec, Traits } from "../../../select/command.js";
-import type { Answer } from "../../../select/outcome.js";
+import type { EngineResponse } from "../../../select/outcome.js";
 import type { SelectSpec } from "../../../select/types.js";
 import { changeJournal } from "./journals.js";
 import { forgetFailures, hasEnded, resume } from "./ends.js";
@@ -201,7 +201,7 @@ function tell(world: World, command: PutCommand, { state, objections, refusal }:
   if (refusal && explainsRefusal(world, { kind, id, digest, send, selects: [] }, refusal)) objections.add(refusal);
   if (objections.size > 0) return { refuse: objections };
   deliver(world, state, send);
-  return accept((answer) => checkAnswer(answer, command, { state, created: false, spawned: [] }));
+  return accept((response) => checkResponse(response, command, { state, created: false, spawned: [] }));
 }
 
 /** Every other random PATCH has `Add`. */
@@ -214,7 +214,7 @@ function closeIf(world: World, command: PatchCommand, { state, objections }: Tar
   if (close.some(({ chan, ifOpen }) => !ifOpen && world.chan(chan).closed)) objections.add("closed");
   if (objections.size > 0) return { refuse: objections };
   for (const { chan, value } of close) world.close(chan, textOf(value));
-  return accept((answer) => checkAnswer(answer, command, { state, created: false, spawned: [] }));
+  return accept((response) => checkResponse(response, command, { state, created: false, spawned: [] }));
 }
 
 function write(
@@ -243,21 +243,21 @@ function write(
   const spawned = spawnAll(world, state, command.spawn ?? []);
   if (world.version > 1) for (const id of command.disown ?? []) world.disown(state, id);
   if (command.kind === "put" && command.send) deliver(world, state, command.send);
-  return accept((answer) => {
-    checkAnswer(answer, command, { state, created: !known, spawned });
+  return accept((response) => {
+    checkResponse(response, command, { state, created: !known, spawned });
     if (known && command.lock !== undefined) {
-      state.lastPut = { lock: command.lock, digest: command.digest, answer: canon(putOf(answer)) };
+      state.lastPut = { lock: command.lock, digest: command.digest, answer: canon(putOf(response)) };
     }
   });
 }
 
-function checkAnswer(
-  answer: Answer,
+function checkResponse(
+  response: EngineResponse,
   command: PutCommand | PatchCommand,
   expected: { readonly state: ModelState; readonly created: boolean; readonly spawned: readonly Spawned[] },
 ): void {
   const { state, created, spawned } = expected;
-  const put = putOf(answer);
+  const put = putOf(response);
   demand(put.id === state.id && put.created === created, `answer names ${put.id}, created ${put.created}`);
   demand(put.version === state.version, `answer version ${put.version}, must be ${state.version}`);
   demand(put.updatedAtMs === state.updatedAtMs && put.createdAtMs === state.createdAtMs, "answer times are wrong");
@@ -272,5 +272,5 @@ function checkAnswer(
     demand(report && report.id === one.id && "code" in report !== one.made, `wrong report about ${one.id}`);
   }
   const waits = command.wait && state.callback === undefined;
-  demand(waits || answer.kind === "put", `${answer.kind} without wait`);
+  demand(waits || response.kind === "put", `${response.kind} without wait`);
 }

@@ -7,12 +7,12 @@ export const optional = <K extends string, V>(key: K, value: V | undefined): { r
   (value === undefined ? {} : { [key]: value }) as { readonly [key in K]?: V };
 
 /** `select` as a client would send it again. `asAnswered`: with times as the service answers them. */
-export function respell(select: Pick<Select, "id" | "choice" | "cases">, asAnswered: boolean): SelectSpec {
+export function respell(select: Pick<Select, "id" | "choice" | "cases">, asResponded: boolean): SelectSpec {
   const cases = select.cases.map((one): CaseSpec => {
     if (one.op !== "time") return one;
     const { form, deadlineMs } = one;
     if (form.kind !== "after") return { op: "time", form, deadlineMs };
-    return asAnswered ? { op: "time", form: { kind: "at" }, deadlineMs } : { op: "time", form };
+    return asResponded ? { op: "time", form: { kind: "at" }, deadlineMs } : { op: "time", form };
   });
   return { id: select.id, choice: select.choice, cases };
 }

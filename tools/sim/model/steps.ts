@@ -11,7 +11,7 @@ import {
   lockOf,
   mutationOf,
   patchOf,
-  putBackOf,
+  commitOf,
   stateOf,
   unlockedOf,
   withLife,
@@ -107,7 +107,7 @@ export function commandOf(context: Context): Command {
   if (dice < 0.2) return withLife(context, createOf(context));
   const held = [...context.world.states.values()].some((state) => state.lock);
   if (dice < 0.42 && !held && random.chance(0.9)) return demandOf(context);
-  if (dice < 0.36) return withLife(context, putBackOf(context));
+  if (dice < 0.36) return withLife(context, commitOf(context));
   if (dice < 0.42) return withLife(context, patchOf(context));
   if (dice < 0.56) return demandOf(context);
   if (dice < 0.7) return anonymousOf(context);

@@ -4,16 +4,17 @@
 import { keys } from "../../../select/keys.js";
 import type { ErrorCode } from "../../../protocol/errors.js";
 import type { Command } from "../../../select/command.js";
-import type { Answer } from "../../../select/outcome.js";
-import type { PutAnswer, Ref, Result } from "../../../select/types.js";
+import type { EngineResponse } from "../../../select/outcome.js";
+import type { PutResponse, Ref, Result } from "../../../select/types.js";
 import { demand } from "./model-error.js";
 import type { ModelResult } from "./records.js";
 import { textOf } from "./world.js";
 
 /** The command must be refused with one of these codes, or accepted with an answer that passes `expect`. */
-export type Verdict = { readonly refuse: ReadonlySet<ErrorCode> } | { readonly expect: (answer: Answer) => void };
+export type Verdict =
+  { readonly refuse: ReadonlySet<ErrorCode> } | { readonly expect: (response: EngineResponse) => void };
 
-export const accept = (expect: (answer: Answer) => void = () => undefined): Verdict => ({ expect });
+export const accept = (expect: (response: EngineResponse) => void = () => undefined): Verdict => ({ expect });
 export const refuse = (...codes: readonly ErrorCode[]): Verdict => ({ refuse: new Set(codes) });
 
 export const sameRef = (a: Ref, b: Ref): boolean => a.node === b.node && a.epoch === b.epoch && a.seq === b.seq;
@@ -34,13 +35,13 @@ export function canon(value: unknown): string {
 }
 
 /** The part of an answer that a repeated request must get again. */
-export function memoOf(answer: Answer): string {
-  return answer.kind === "handOuts" ? canon(answer.handOuts) : canon(answer);
+export function memoOf(response: EngineResponse): string {
+  return response.kind === "handOuts" ? canon(response.handOuts) : canon(response);
 }
 
-export function putOf(answer: Answer): PutAnswer {
-  const put = answer.kind === "put" ? answer : "put" in answer ? answer.put : undefined;
-  demand(put, `a PUT answered ${answer.kind}`);
+export function putOf(response: EngineResponse): PutResponse {
+  const put = response.kind === "put" ? response : "put" in response ? response.put : undefined;
+  demand(put, `a PUT answered ${response.kind}`);
   return put;
 }
 

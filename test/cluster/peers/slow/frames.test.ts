@@ -86,7 +86,7 @@ describe("frames", () => {
   });
 
   it("with a changed byte anywhere are never read as a frame", () => {
-    const heartbeatAnswer: Frame = {
+    const heartbeatResponse: Frame = {
       kind: "raft",
       message: { type: "HeartbeatResponse", from: "a", to: "b", term: 1, context: 0 },
     };
@@ -106,7 +106,7 @@ describe("frames", () => {
         }
         expect(frames).toEqual([]);
       }),
-      { numRuns: 2000, examples: [[heartbeatAnswer, 3, bytesOf(heartbeatAnswer)[3] ?? 0]], seed: 1 },
+      { numRuns: 2000, examples: [[heartbeatResponse, 3, bytesOf(heartbeatResponse)[3] ?? 0]], seed: 1 },
     );
   });
 

@@ -13,16 +13,19 @@ import { activityTool, chatHandler, runAgent, type AgentOptions } from "../../..
 import { createClient, encrypted, type ClientOptions } from "../../../../sdk/client.js";
 import { worker, workflow, type WorkerOptions } from "../../../../sdk/sdk.js";
 import { call, finish, say, streamOf, type Part } from "../../../sdk/ai/script.js";
-import { TestCluster, waitFor } from "../../harness.js";
+import { ProcessCluster, waitFor } from "../../harness.js";
 import { approvalOf, openPage, partsOf } from "../../chat/open-page.js";
 
 const values = mkdtempSync(join(tmpdir(), "slct-values-"));
-let plain: TestCluster;
-let withStore: TestCluster;
+let plain: ProcessCluster;
+let withStore: ProcessCluster;
 let count = 0;
 
 beforeAll(async () => {
-  [plain, withStore] = await Promise.all([TestCluster.open(1), TestCluster.open(1, ["--values-to", `file:${values}`])]);
+  [plain, withStore] = await Promise.all([
+    ProcessCluster.open(1),
+    ProcessCluster.open(1, ["--values-to", `file:${values}`]),
+  ]);
 });
 afterAll(async () => {
   await Promise.all([plain?.close(), withStore?.close()]);
@@ -30,7 +33,7 @@ afterAll(async () => {
 });
 
 interface Setting extends Pick<ClientOptions, "codec" | "fetch"> {
-  readonly cluster?: TestCluster;
+  readonly cluster?: ProcessCluster;
   readonly agent?: Partial<AgentOptions>;
   readonly worker?: Partial<WorkerOptions>;
   /** Whether the model responds to this request with the status 400. */

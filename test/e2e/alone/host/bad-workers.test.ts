@@ -139,8 +139,8 @@ test("a worker behind a balancer that takes the nodes in turn", async () => {
   let turn = 0;
   const balancer = createServer((req, res) => {
     const { method, headers } = req;
-    const sent = request(`${nodes[turn++ % nodes.length]?.url}${req.url}`, { method, headers }, (answer) => {
-      answer.on("error", () => res.destroy()).pipe(res.writeHead(answer.statusCode ?? 502, answer.headers));
+    const sent = request(`${nodes[turn++ % nodes.length]?.url}${req.url}`, { method, headers }, (response) => {
+      response.on("error", () => res.destroy()).pipe(res.writeHead(response.statusCode ?? 502, response.headers));
     });
     req.pipe(sent).on("error", () => res.destroy());
   });

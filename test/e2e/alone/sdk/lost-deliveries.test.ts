@@ -5,11 +5,11 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
 import { process, worker } from "../../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../../harness.js";
+import { ProcessCluster, waitFor } from "../../harness.js";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
 });
 afterAll(() => cluster.close());
 
@@ -18,9 +18,9 @@ async function losing(api: string, which: RegExp, lose: (res: ServerResponse) =>
   let isLost = false;
   const server = createServer((req, res) => {
     const { url = "", method, headers } = req;
-    const onward = request(api + url, { method, headers }, (answer) => {
+    const onward = request(api + url, { method, headers }, (response) => {
       if (isLost || !which.test(`${method} ${url}`))
-        return void answer.pipe(res.writeHead(answer.statusCode!, answer.headers));
+        return void response.pipe(res.writeHead(response.statusCode!, response.headers));
       isLost = true;
       lose(res);
     });

@@ -6,7 +6,7 @@
 import { appendFileSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isAlive, TestCluster, waitFor } from "../../../e2e/harness.js";
+import { isAlive, ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { agreedHash } from "../../../e2e/replicas.js";
 import { withDisksOf, fileOf, withSmallDisk } from "../../../e2e/disk/small-disk.js";
 import { gauge } from "../../../e2e/vitals.js";
@@ -41,11 +41,13 @@ const never = { Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: "never" }] }] };
 const atOnce = { Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] };
 
 describe.runIf(needs("unshare"))("members without room", () => {
-  let cluster: TestCluster;
+  let cluster: ProcessCluster;
   let lock: string;
 
   beforeAll(async () => {
-    cluster = await TestCluster.open(3, flags, (dir) => small.flatMap((id) => withSmallDisk(join(dir, id), diskBytes)));
+    cluster = await ProcessCluster.open(3, flags, (dir) =>
+      small.flatMap((id) => withSmallDisk(join(dir, id), diskBytes)),
+    );
     for (const id of ["kept", "dropped"]) expect((await put(id, never)).status).toBe(201);
     expect((await put("held", atOnce)).status).toBe(201);
     lock = await lease();

@@ -2,13 +2,13 @@
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
 import { process, worker } from "../../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { gauge } from "../../../e2e/vitals.js";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
   // Without callback slots, `slct_demands` only counts polls.
-  cluster = await TestCluster.open(3, ["--callback-slots", "0"]);
+  cluster = await ProcessCluster.open(3, ["--callback-slots", "0"]);
 });
 afterEach(async () => {
   for (const id of cluster.ids) await cluster.kill(id, "SIGCONT");
@@ -111,8 +111,8 @@ test("a node that wakes up does not take an old pulse for a sign of life", async
   await client.takeLock("held", { for: "1m", worker: "packer" });
 
   await cluster.kill(frozen, "SIGSTOP");
-  const pulse = { method: "POST", headers: { "slct-worker": "packer" }, signal: AbortSignal.timeout(1000) };
-  await expect(fetch(`${there}/pulse`, pulse)).rejects.toMatchObject({ name: "TimeoutError" });
+  const workerHeartbeat = { method: "POST", headers: { "slct-worker": "packer" }, signal: AbortSignal.timeout(1000) };
+  await expect(fetch(`${there}/pulse`, workerHeartbeat)).rejects.toMatchObject({ name: "TimeoutError" });
   await wake(frozen);
   // A node that watched this worker would end the lease after 3.5 s.
   const { Version } = await client.getState("held");

@@ -17,7 +17,7 @@ import {
 } from "../../../../sdk/client.js";
 import { Random } from "../../../../runs/format/random.js";
 import { flows } from "../../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { Outside } from "../../../../tools/outside.js";
 import * as storm from "../../../../tools/chaos/storm-processes.js";
 
@@ -30,7 +30,7 @@ const objects = 2;
 const kills = ["worker", "worker", "leader", "worker", "worker", "leader", "worker", "worker"] as const;
 const patienceMs = 160_000;
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let client: Client;
 let outside: Outside;
 let endpoints: string[];
@@ -38,7 +38,7 @@ const workers: ChildProcess[] = [];
 
 beforeAll(async () => {
   // Whoever is killed often enough would be paused: that is another test.
-  cluster = await TestCluster.open(3, ["--attempts-max", "100"]);
+  cluster = await ProcessCluster.open(3, ["--attempts-max", "100"]);
   endpoints = cluster.ids.map((id) => cluster.member(id).api);
   client = createClient({ endpoints, retry: { timeoutMs: patienceMs } });
   outside = await Outside.open();

@@ -6,12 +6,12 @@ import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
 import { process as durable, worker } from "../../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { gauge } from "../../../e2e/vitals.js";
 
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.open(3, ["--callback-slots", "0"]);
+  cluster = await ProcessCluster.open(3, ["--callback-slots", "0"]);
 });
 afterAll(() => cluster.close());
 

@@ -110,19 +110,19 @@ it("creates, meetings and polls work through every node, and the replicas agree"
   const created = Array.from({ length: 9 }, (_, n) => endOf(nodeAt(n).submit(create(`s${n}`, `c${n}`))));
   expect(new Set(await Promise.all(created))).toEqual(new Set(["done"]));
   for (const n of nodes.keys()) while ((await endOf(nodeAt(n + 1).submit(send(`plain${n}`, `v${n}`)))) !== "done");
-  const answers = (await Promise.all(received)).map(({ outcome }) => outcome.ok && outcome.answer);
-  expect(answers.map((answer) => answer && answer.kind === "result" && String(answer.result.data))).toEqual(
+  const responses = (await Promise.all(received)).map(({ outcome }) => outcome.ok && outcome.answer);
+  expect(responses.map((response) => response && response.kind === "result" && String(response.result.data))).toEqual(
     nodes.map((_, n) => `"v${n}"`),
   );
   for (let n = 0; n < 9; n++) expect(await endOf(nodeAt(n + 2).submit(send(`c${n}`, "x")))).toBe("done");
-  const handedOut: string[] = [];
+  const delivered: string[] = [];
   for (const wait of parked) {
-    handedOut.push(...handOutsOf(await wait));
+    delivered.push(...deliveriesOf(await wait));
   }
-  for (let n = 0; handedOut.length < 9; n++) {
-    handedOut.push(...handOutsOf(await nodeAt(n).submitAndWait(poll, { waitMs: 20_000, signal: never })));
+  for (let n = 0; delivered.length < 9; n++) {
+    delivered.push(...deliveriesOf(await nodeAt(n).submitAndWait(poll, { waitMs: 20_000, signal: never })));
   }
-  expect(handedOut.sort()).toEqual(Array.from({ length: 9 }, (_, n) => `s${n}`));
+  expect(delivered.sort()).toEqual(Array.from({ length: 9 }, (_, n) => `s${n}`));
   expect(new Set(await hashes()).size).toBe(1);
 });
 
@@ -178,7 +178,7 @@ it("a node that starts again has what it acknowledged, and answers for nothing o
   expect(new Set(await hashes()).size).toBe(1);
 });
 
-function handOutsOf({ outcome }: Committed): string[] {
+function deliveriesOf({ outcome }: Committed): string[] {
   return outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts.map(({ state }) => state.id) : [];
 }
 

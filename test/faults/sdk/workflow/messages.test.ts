@@ -131,8 +131,8 @@ test("a call fails that would wait for its caller", async () => {
     runs: 5,
     scenario: async ({ client }) => {
       const send = async (to: string, ...ids: string[]) => client.result(await client.start(chain.of(to).go, ids));
-      const circle = { code: "deadlock", message: "a circle of calls: chain/b → chain/c → chain/b" };
-      await expect(send("a", "b", "between", "c", "b")).rejects.toMatchObject(circle);
+      const deadlock = { code: "deadlock", message: "a circle of calls: chain/b → chain/c → chain/b" };
+      await expect(send("a", "b", "between", "c", "b")).rejects.toMatchObject(deadlock);
       await expect(send("c", "c")).rejects.toMatchObject({ message: "a circle of calls: chain/c → chain/c" });
       expect(await send("b")).toBe(1);
     },

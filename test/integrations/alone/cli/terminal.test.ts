@@ -8,14 +8,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { runAll } from "../../../e2e/console.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { shellVariables } from "../../../e2e/cli/command.js";
 import { needs } from "../../../needs.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 const env = { ...shellVariables(dir), TERM: "xterm-256color" };
-let cluster: TestCluster;
-beforeAll(async () => void (cluster = await TestCluster.open(1)));
+let cluster: ProcessCluster;
+beforeAll(async () => void (cluster = await ProcessCluster.open(1)));
 afterAll(async () => {
   await cluster.close();
   rmSync(dir, { recursive: true, maxRetries: 5 });

@@ -6,7 +6,7 @@ import { EventSource } from "eventsource";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
 import { clients } from "../../clients/clients.js";
-import { TestCluster } from "../../../e2e/harness.js";
+import { ProcessCluster } from "../../../e2e/harness.js";
 import { proxies, startProxy, type Proxy } from "../../clients/proxies.js";
 import { needs } from "../../../needs.js";
 
@@ -15,12 +15,12 @@ needs(...proxies, ...clients.flatMap((client) => client.needs ?? []));
 const installed = proxies.filter((name) => needs(name));
 const allWays = ["directly", ...proxies.map((name) => `through ${name}`)];
 const isOpen = (way: string) => way === "directly" || installed.some((name) => way.endsWith(name));
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let fronts: Proxy[] = [];
 /** By the way to the cluster: the URLs for the steps of the walk. */
 const ways = new Map<string, readonly string[]>();
 beforeAll(async () => {
-  cluster = await TestCluster.open(3);
+  cluster = await ProcessCluster.open(3);
   const nodes = cluster.ids.map((id) => cluster.member(id).api);
   ways.set("directly", nodes);
   const port = await freeRun(proxies.length);

@@ -12,17 +12,17 @@ import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { proxies, startProxy, type Proxy } from "../../clients/proxies.js";
 import { needs } from "../../../needs.js";
 
 const hasProxies = needs(...proxies);
 const values = mkdtempSync(join(tmpdir(), "slct-values-"));
-let cluster: TestCluster;
+let cluster: ProcessCluster;
 let fronts: Proxy[] = [];
 beforeAll(async () => {
   if (!hasProxies) return;
-  cluster = await TestCluster.open(3, ["--values-to", `file:${values}`]);
+  cluster = await ProcessCluster.open(3, ["--values-to", `file:${values}`]);
   const nodes = cluster.ids.map((id) => new URL(cluster.member(id).api).host);
   const port = await freeRun(proxies.length);
   fronts = await Promise.all(
@@ -49,12 +49,12 @@ async function client(
   for (let n = 0; !going.signal.aborted; n++) {
     const [path, init] = next(n);
     const headers = { "content-type": "application/json", "request-id": randomUUID() };
-    const answer = await fetch(url + path, { ...init, headers }).then(
+    const response = await fetch(url + path, { ...init, headers }).then(
       async (response) => `${response.status} ${await response.text()}`,
       (error: unknown) => String((error as Error).cause ?? error),
     );
     if (going.signal.aborted) return;
-    if (!/^(2|409 .*"not_ready")/.test(answer)) failures.push(`${url} ${what}: ${answer.slice(0, 300)}`);
+    if (!/^(2|409 .*"not_ready")/.test(response)) failures.push(`${url} ${what}: ${response.slice(0, 300)}`);
     counts[what] = (counts[what] ?? 0) + 1;
     await pause(5);
   }

@@ -8,7 +8,7 @@ import { createClient } from "../../../../sdk/client.js";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
 import { needs } from "../../../needs.js";
 import { Stage } from "../../../stories/stage.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { startProxy } from "../../clients/proxies.js";
 
 const tags = Array.from({ length: 50 }, (_, n) => `run-${n}`);
@@ -20,7 +20,7 @@ test.runIf(needs("python3.11", "haproxy")).concurrent.for([
   "a rolling restart $way repeats no step",
   async ({ signal, hasBalancer }, { expect, onTestFinished, onTestFailed }) => {
     const flags = ["--drain-ms", "500"];
-    const cluster = await TestCluster.open(3, flags);
+    const cluster = await ProcessCluster.open(3, flags);
     onTestFinished(() => cluster.close());
     const apis = cluster.ids.map((id) => cluster.member(id).api);
     const front = {

@@ -10,7 +10,7 @@ import { createClient } from "../../../../sdk/client.js";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
 import { needs } from "../../../needs.js";
 import { slct } from "../../../e2e/cli/command.js";
-import { TestCluster, waitFor } from "../../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { Seaweed } from "../../services/seaweed.js";
 
 const restoreScript = join(import.meta.dirname, "../../../../dist/scripts/restore.js");
@@ -18,7 +18,7 @@ const writers = 8;
 const lossMsMax = 2000;
 
 /** Creates states without a pause, and notes when each was acknowledged. */
-function startWriters(cluster: TestCluster) {
+function startWriters(cluster: ProcessCluster) {
   const client = createClient({ endpoints: cluster.ids.map((id) => cluster.member(id).api) });
   const acknowledgedMs = new Map<string, number>();
   const stop = new AbortController();
@@ -37,7 +37,7 @@ function startWriters(cluster: TestCluster) {
   return { acknowledgedMs, goOn, stop: () => (stop.abort(), ended) };
 }
 
-async function statesOf(cluster: TestCluster): Promise<Set<string>> {
+async function statesOf(cluster: ProcessCluster): Promise<Set<string>> {
   const ids = new Set<string>();
   for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `/state?limit=1000${cursor && `&cursor=${encodeURIComponent(cursor)}`}`;
@@ -48,8 +48,8 @@ async function statesOf(cluster: TestCluster): Promise<Set<string>> {
   return ids;
 }
 
-async function open(size: number, url: string): Promise<TestCluster> {
-  const cluster = await TestCluster.open(size, ["--backup-to", url]);
+async function open(size: number, url: string): Promise<ProcessCluster> {
+  const cluster = await ProcessCluster.open(size, ["--backup-to", url]);
   onTestFinished(() => cluster.close());
   return cluster;
 }
@@ -83,7 +83,7 @@ describe.runIf(needs("weed"))("with SeaweedFS", () => {
 
     const root = mkdtempSync(join(tmpdir(), "slct-lost-"));
     const [file, dir, port] = [join(root, "archive"), join(root, "new"), await freeRun(1)];
-    const restored = TestCluster.over(dir, port, 1);
+    const restored = ProcessCluster.over(dir, port, 1);
     onTestFinished(() => restored.close().then(() => rmSync(root, { recursive: true })));
     // Credentials that may only read are enough.
     const fetched = await slct("", ["restore", "--from", url, "--to", file], undefined, seaweed.readerEnv);

@@ -236,13 +236,13 @@ test("the call of a deleted child can be settled, which is the way out of a debt
 test("a cancelled activity that awaits its completion executes again with the same token", async () => {
   const tokens: string[] = [];
   const sign = activity<null, string>("desk", "sign");
-  const handOut = implement(sign, (_, attempt) => {
+  const delivery = implement(sign, (_, attempt) => {
     tokens.push(attempt.token);
     return attempt.pending();
   });
   await begin(
     besideFailure((p) => p.call(sign, null)),
-    { activities: [handOut] },
+    { activities: [delivery] },
   );
   await repair(() => client.retry(id));
   await repair(() => client.resolve(String(tokens[0]), "signed"));

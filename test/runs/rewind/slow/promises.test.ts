@@ -14,9 +14,9 @@ const approving: Code = async (p) => {
   const approval = p.promise();
   await p.step("mail", () => mailed.push(approval.id));
   await effect(p, "note");
-  const answer = await approval;
+  const response = await approval;
   await effect(p, "ship");
-  return answer;
+  return response;
 };
 
 async function after<T>(call: Promise<T>): Promise<T> {
@@ -79,8 +79,8 @@ describe("a fork", () => {
     await begin(approving);
     const body = JSON.stringify({ ID: "2", From: "note" });
     const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };
-    const answer = await cluster.fetch("http://memory/run/app:main%2F1/fork", { method: "POST", headers, body });
-    expect(await answer.json()).toMatchObject({ Warnings: [expect.stringContaining("main/2/p/2/")] });
+    const response = await cluster.fetch("http://memory/run/app:main%2F1/fork", { method: "POST", headers, body });
+    expect(await response.json()).toMatchObject({ Warnings: [expect.stringContaining("main/2/p/2/")] });
   });
 
   test.for(["quote", "mail", "ship"])("from %s has no warning", async (from) => {

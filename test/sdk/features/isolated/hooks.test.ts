@@ -26,7 +26,7 @@ const order = process("order", { version: 1 }, async (p) => {
   const { headers } = await p.select({ go: p.inbox("go") });
   return [headers["tenant"], await p.call(charge), await p.spawn(ship).result];
 });
-const processes = [order, ship, ...stock.processes];
+const workflows = [order, ship, ...stock.processes];
 const interceptors = [tracing()];
 
 async function buy(own: TestCluster, tenant: string) {
@@ -64,12 +64,12 @@ const tree = [
 ];
 
 test("each order has one trace, and replays add nothing to it", async () => {
-  quietWorker({ processes, activities, interceptors });
+  quietWorker({ processes: workflows, activities, interceptors });
   for (const tenant of ["甲", "b"]) expect(await buy(cluster, tenant)).toEqual(tree);
 });
 
 test("a crash at any write keeps headers and the trace", async () => {
-  await explore(processes, {
+  await explore(workflows, {
     activities,
     interceptors,
     runs: 3,

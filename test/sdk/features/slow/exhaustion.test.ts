@@ -29,10 +29,10 @@ test("the log tells the last attempt from those that are repeated", async () => 
 describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) => {
   async function pausedOrder(policy = retry) {
     const bank = new Bank();
-    const undone: string[] = [];
+    const compensated: string[] = [];
     const charge = activity<null, string>("bank", "charge", { retry: policy });
     const order = workflow("order", { version: 1, timeout: "60h" }, async (p) => {
-      p.defer(() => p.step("release", () => undone.push("released")));
+      p.defer(() => p.step("release", () => compensated.push("released")));
       return kind === "step" ? p.step("charge", bank.charge, { retry: policy }) : p.call(charge, null);
     });
     quietWorker({ workflows: [order], activities: [implement(charge, (_, a) => bank.charge(a))] });
@@ -40,11 +40,11 @@ describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) =
     await cluster.advance("1 day");
     const { Runs } = await cluster.client.listRuns({ status: "paused" });
     expect(Runs).toMatchObject([{ Type: kind === "step" ? "order" : "bank", Problem: { Code: "out_of_attempts" } }]);
-    return { bank, undone, run, paused: cluster.client.run(Runs[0]?.ID ?? "") };
+    return { bank, undone: compensated, run, paused: cluster.client.run(Runs[0]?.ID ?? "") };
   }
 
   test.for([1, 3])("pauses the run, and each resume brings %i more with the same key", async (attempts) => {
-    const { bank, run, paused, undone } = await pausedOrder({ ...retry, attempts });
+    const { bank, run, paused, undone: compensated } = await pausedOrder({ ...retry, attempts });
     expect(bank.calls).toHaveLength(attempts);
     await paused.resume();
     await cluster.advance("1 day");
@@ -57,7 +57,7 @@ describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) =
     bank.isDown = false;
     await paused.resume();
     expect(await run.result()).toBe("paid");
-    expect([new Set(bank.calls.map(({ key }) => key)).size, undone]).toEqual([1, []]);
+    expect([new Set(bank.calls.map(({ key }) => key)).size, compensated]).toEqual([1, []]);
   });
 
   test("keeps workers of 0.4.0 away", async () => {
@@ -67,11 +67,11 @@ describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) =
   });
 
   test.for(["cancelled", "timeout"])("is followed by no other one if the run ends with %s", async (code) => {
-    const { bank, run, undone } = await pausedOrder();
+    const { bank, run, undone: compensated } = await pausedOrder();
     if (code === "cancelled") await run.cancel();
     await cluster.advance("2 days");
     expect(await failureOf(run.result())).toMatchObject({ code });
-    expect([bank.calls.length, undone]).toEqual([3, ["released"]]);
+    expect([bank.calls.length, compensated]).toEqual([3, ["released"]]);
     expect((await cluster.client.listRuns({ status: "open" })).Runs).toEqual([]);
   });
 

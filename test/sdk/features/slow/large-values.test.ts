@@ -11,7 +11,7 @@ import { scratch } from "../../../deploy/files.js";
 import { failureOf } from "../../cluster-fixture.js";
 
 const mebibyte = 1024 * 1024;
-const text = (letter: string, mebibytes = 4.5) => letter.repeat(mebibytes * mebibyte);
+const text = (storedSignal: string, mebibytes = 4.5) => storedSignal.repeat(mebibytes * mebibyte);
 const bytes = (fill: number, mebibytes = 4.5) => new Uint8Array(mebibytes * mebibyte).fill(fill);
 
 /** A failed comparison of such values would print megabytes. */
@@ -134,7 +134,7 @@ describe.each([
     ];
     deploy({ workflows: [note, rows, edits, ...scheduler.workflows] });
     await rows.add(client, "1", bytes(1));
-    for (const letter of ["a", "b"]) await edits.add(client, "1", text(letter));
+    for (const storedSignal of ["a", "b"]) await edits.add(client, "1", text(storedSignal));
     await cluster.complete(schedules(client).set("hourly", note, text("s"), { every: "1h" }));
     await cluster.advance("61m");
     expect(got).toEqual([[bytes(1)], text("b"), text("s")].map(brief));

@@ -77,9 +77,9 @@ test.for([false, true])("a failure stops the rest, and a retry keeps finished it
 });
 
 test("a cancellation stops items that catch it, ends their calls, and a compensation can map", async () => {
-  const undone: number[] = [];
+  const compensated: number[] = [];
   const { run } = await start(async (p) => {
-    p.defer(() => p.map(upTo(12), (n, p) => p.step("undo", () => void undone.push(n))));
+    p.defer(() => p.map(upTo(12), (n, p) => p.step("undo", () => void compensated.push(n))));
     await p.map(upTo(50), (n, p) => {
       if (n === 0) p.spawn(nap, null, { id: "spawned" });
       return p.call(nap).catch(() => null);
@@ -90,7 +90,7 @@ test("a cancellation stops items that catch it, ends their calls, and a compensa
   await cluster.advance("5s");
   const { Counts } = await cluster.client.listRuns({ type: "nap", counts: true });
   expect(Counts).toMatchObject({ cancelled: 10, waiting: 1 });
-  expect([(await run.get()).Status, undone]).toEqual(["cancelled", upTo(12)]);
+  expect([(await run.get()).Status, compensated]).toEqual(["cancelled", upTo(12)]);
 });
 
 test("a map is a case of a select, and may be empty or nested", async () => {

@@ -25,11 +25,11 @@ const ship: Code = (p) => step(p, "ship");
 
 /** Its second compensation is `undo`. The first and the third succeed. */
 const saga =
-  (undo = refund, last = ship): Code =>
+  (compensation = refund, last = ship): Code =>
   async (p) => {
     p.defer(() => step(p, "release"));
     await step(p, "charge");
-    p.defer(() => undo(p));
+    p.defer(() => compensation(p));
     p.defer(() => step(p, "mail"));
     await last(p);
   };
@@ -120,8 +120,8 @@ test.for<[string, Code, string]>([
     (p) => step(p, "refund").catch((error: unknown) => step(p, "alert").then(() => Promise.reject(error as Error))),
     "refund",
   ],
-])("a compensation that has failed in %s goes on there", async ([, undo, again]) => {
-  await begin(saga(undo));
+])("a compensation that has failed in %s goes on there", async ([, compensation, again]) => {
+  await begin(saga(compensation));
   expect(await end()).toBe("ship is down; undoing it: refund is down");
   down.clear();
   expect([await retried(), await end(), keys.get("refund")?.size]).toEqual([again, "ship is down", 1]);
@@ -150,10 +150,10 @@ test("a compensation that has thrown runs in the corrected code", async () => {
 
 describe.for([1, 2])("other code in version %i", (version) => {
   const order =
-    (undo: Code | undefined, last: Code = () => Promise.reject(new Failure("not allowed"))): Code =>
+    (compensation: Code | undefined, last: Code = () => Promise.reject(new Failure("not allowed"))): Code =>
     async (p) => {
       await step(p, "charge");
-      if (undo) p.defer(() => undo(p));
+      if (compensation) p.defer(() => compensation(p));
       return last(p);
     };
   test.for<[string, Code]>([

@@ -19,7 +19,7 @@ const session = sdk.process("session", { version: 1 }, async (p) => {
     items.push(r.value);
   }
 });
-const processes = [session, log];
+const workflows = [session, log];
 
 const put = (client: Client, item: string) =>
   client.startAndTell(session, null, "item", item, { id: "1", ifEnded: "restart", requestId: item });
@@ -32,7 +32,7 @@ async function sessionsOf({ client }: TestCluster): Promise<string[][]> {
 }
 
 test("callers at the same moment get one run, each message once and in their order", async () => {
-  await explore(processes, {
+  await explore(workflows, {
     runs: 10,
     scenario: async (own) => {
       const caller = async (name: string) => {
@@ -52,7 +52,7 @@ const befores: Record<string, () => Promise<string[]>> = {
   "does not exist": () => Promise.resolve([]),
   "has no inbox yet": () => cluster.client.start(session, null, { id: "1" }).then(() => []),
   "has ended": async () => {
-    const worker = quietWorker({ processes });
+    const worker = quietWorker({ processes: workflows });
     await cluster.complete(cluster.client.result(await put(cluster.client, "old")));
     await worker.stop();
     return ["old"];
@@ -126,7 +126,7 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
       await put(cluster.client, "b");
       goOn();
       expect((await cluster.complete(first)).created).toBe(created);
-      quietWorker({ processes });
+      quietWorker({ processes: workflows });
       await cluster.advance("1m");
       await put(cluster.client, "a");
       await cluster.client.deleteState("session/1", { force: true });
@@ -143,7 +143,7 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
     const { client, goOn } = stalling(last);
     const first = put(client, "a");
     await cluster.untilQuiescent();
-    quietWorker({ processes });
+    quietWorker({ processes: workflows });
     await putBeside("b");
     await cluster.untilQuiescent();
     goOn();

@@ -76,8 +76,8 @@ test.for<[string, Code, boolean]>([
   await cluster.client.start(main, ["a", "b"], { id: "1" });
   await cluster.client.start(main, ["b", "a"], { id: "2" });
   await cluster.advance("1h");
-  const circle = "a place that is held by main/2, which waits for a place that is held by main/1";
-  expect(await stuck("main/1")).toBe(isStuck ? `Waits for ${circle}. No timer ends this circle.` : undefined);
+  const deadlock = "a place that is held by main/2, which waits for a place that is held by main/1";
+  expect(await stuck("main/1")).toBe(isStuck ? `Waits for ${deadlock}. No timer ends this circle.` : undefined);
 });
 
 test.for([1, 25])("a child waits at the limit that its %i callers fill", async (limit) => {

@@ -7,7 +7,7 @@ import { Random } from "../../../../runs/format/random.js";
 import { isOver, type Run } from "../../../../sdk/interpreter/run.js";
 import { Failure } from "../../../../sdk/values/errors.js";
 import { World, type Happening } from "../world.js";
-import { letterOf } from "../../../../runs/format/run.js";
+import { storedSignalOf } from "../../../../runs/format/run.js";
 import { seedsFrom } from "../../../seeds.js";
 
 const seeds = 200;
@@ -43,8 +43,8 @@ class Trial {
       `close ${at}`,
       ...Array<string>(2).fill(`recv order/1/~in/${at}`),
     ];
-    const thread = (name: string) => [1, 2, 3, 4].map((n) => this.#pick(lines(`${name}${n}`)) as string);
-    this.#world = new World(["a", "b", "c"].map(thread));
+    const branch = (name: string) => [1, 2, 3, 4].map((n) => this.#pick(lines(`${name}${n}`)) as string);
+    this.#world = new World(["a", "b", "c"].map(branch));
   }
 
   run(): void {
@@ -57,7 +57,7 @@ class Trial {
     }
     const { journal, takeover } = world.script.run;
     const got = [...journal.entries.map(dataOf), ...takeover.received.map(({ Data }) => Data)];
-    const values = got.flatMap((one) => (one === undefined ? [] : [letterOf(one).value]));
+    const values = got.flatMap((one) => (one === undefined ? [] : [storedSignalOf(one).value]));
     expect(values.sort(), "I5").toEqual(this.#sent.sort());
     this.#seen.add("error" in world.data.result ? "error" : "value");
   }

@@ -4,8 +4,8 @@
 import type { Client } from "../../../../sdk/client.js";
 import { listedMax } from "../../../../sdk/library/schedules/overlap.js";
 import { check } from "../../../../sdk/sdk.js";
-import { unless } from "../../../../sdk/values/errors.js";
-import { codecOf, processesOf, type Build } from "../application.js";
+import { ignoring } from "../../../../sdk/values/errors.js";
+import { codecOf, workflowsOf, type Build } from "../application.js";
 import type { Model, Violation } from "../model.js";
 import { workflowNames } from "../story.js";
 
@@ -45,7 +45,7 @@ export async function checkLeftovers(client: Client, model: Model): Promise<Viol
 /** The timeline has each accepted repair of the run once. A restart or a deletion removes them with the run. */
 export async function checkRepairs(client: Client, model: Model, id: string): Promise<Violation[]> {
   const run = model.find(id);
-  const timeline = await client.getTimeline(id).catch(unless("not_found"));
+  const timeline = await client.getTimeline(id).catch(ignoring("not_found"));
   if (timeline === undefined) return [];
   const repairs = model.repairs.filter((one) => one.id === id && one.createdMs === run?.createdMs);
   return repairs.flatMap(({ reason, isAccepted }): Violation[] => {
@@ -68,7 +68,7 @@ export async function checkCode(client: Client, { setting, codes }: Model): Prom
   const types = [...workflowNames, "account"];
   const { findings } = await check({
     client,
-    workflows: processesOf(build, codes),
+    workflows: workflowsOf(build, codes),
     types,
     samples: 2,
     ...codecOf(build),

@@ -15,9 +15,9 @@ const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
 const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
 
 /** A worker comes, declares and goes. @returns its warnings */
-async function declare(...processes: ReturnType<typeof report>[]): Promise<string[]> {
+async function declare(...workflows: ReturnType<typeof report>[]): Promise<string[]> {
   const warnings: string[] = [];
-  const running = quietWorker({ processes, warn: (text) => void warnings.push(text) });
+  const running = quietWorker({ processes: workflows, warn: (text) => void warnings.push(text) });
   await cluster.advance("3s");
   await cluster.complete(running.stop());
   return warnings;

@@ -3,9 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { seedsFrom } from "../../../seeds.js";
-import { handOutChunks, putAnswerOut } from "../../../../api/wire/responses.js";
+import { deliveryChunks, putResponseOut } from "../../../../api/wire/responses.js";
 import type { StateOut } from "../../../../protocol/responses.js";
-import { Experience } from "../../../../sdk/session/worker-history.js";
+import { WorkerHistory } from "../../../../sdk/session/worker-history.js";
 import { Session } from "../../../../sdk/session/session.js";
 import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../../sdk/session/types.js";
 import { returnedIn } from "../../../../runs/format/run.js";
@@ -14,8 +14,8 @@ import type { Command } from "../../../../select/command.js";
 import { dataOf } from "../../../../select/states/data.js";
 import { dueOf, keys } from "../../../../select/keys.js";
 import { Machine } from "../../../../select/machine.js";
-import type { Answer } from "../../../../select/outcome.js";
-import type { PutAnswer, SelectSpec, State } from "../../../../select/types.js";
+import type { EngineResponse } from "../../../../select/outcome.js";
+import type { PutResponse, SelectSpec, State } from "../../../../select/types.js";
 import { newestVersion } from "../../../../protocol/frozen/features.js";
 import { MapView } from "../../../../select/view.js";
 import { Sorted } from "../../../../src/testing/sorted.js";
@@ -66,7 +66,7 @@ class World {
   }
 
   /** @throws SlctError */
-  apply(command: Command): Answer {
+  apply(command: Command): EngineResponse {
     const { outcome, effects } = this.#machine.apply({ index: ++this.#index, nowMs: this.nowMs, command });
     for (const one of effects)
       if (one.kind === "armed")
@@ -95,11 +95,11 @@ class World {
           ...(once.by === "key" && { requestId: `${worker} ${once.key}` }),
           ...(once.by === "version" && { ifVersion: once.version }),
         };
-        const answer = putAnswerOut(this.apply({ kind: "patch", id, lock, hold, add, ...own }) as PutAnswer);
+        const response = putResponseOut(this.apply({ kind: "patch", id, lock, hold, add, ...own }) as PutResponse);
         this.finished.set(id, Math.max(done, this.finished.get(id) ?? 0));
         const stored = Number(Buffer.from(dataOf(this.#view, this.state(id)) ?? []).toString());
         expect(stored, "a late copy has taken effect").toBe(this.finished.get(id));
-        return (call.waitMs ? take(id, 1, forMs)[0] : undefined) ?? answer;
+        return (call.waitMs ? take(id, 1, forMs)[0] : undefined) ?? response;
       }
       case "extend":
         return this.apply({ kind: "lock", id: call.id, lock: call.lock, forMs });
@@ -128,8 +128,8 @@ function timer(done: number, afterMs: number): SelectSpec {
   };
 }
 
-function statesOf(answer: Answer): StateOut[] {
-  const texts = answer.kind === "handOuts" ? answer.handOuts.map((one) => handOutChunks(one)) : [];
+function statesOf(response: EngineResponse): StateOut[] {
+  const texts = response.kind === "handOuts" ? response.handOuts.map((one) => deliveryChunks(one)) : [];
   return texts.map((chunks) => JSON.parse(chunks.map((one) => Buffer.from(one).toString()).join("")) as StateOut);
 }
 
@@ -152,7 +152,7 @@ class Worker {
   readonly codes = new Map<number, Code>();
   readonly #world: World;
   readonly #name: string;
-  readonly #session = new Session({ ...settings, concurrency }, new Experience());
+  readonly #session = new Session({ ...settings, concurrency }, new WorkerHistory());
   readonly #open = new Map<number, Call>();
   #timer = 0;
 
@@ -171,7 +171,7 @@ class Worker {
   #perform(effect: Effect): void {
     if (effect.kind === "request") this.#request(effect.request, effect.call);
     else if (effect.kind === "cancel") this.#open.delete(effect.request);
-    else if (effect.kind === "run") this.#run(effect.handOut, effect.effect);
+    else if (effect.kind === "run") this.#run(effect.delivery, effect.effect);
     else if (effect.kind === "report") this.#world.seen.add("how" in effect.report ? effect.report.how : "report");
     else if (effect.kind === "stopped") this.hasStopped = true;
     else {
@@ -192,22 +192,24 @@ class Worker {
     }
     this.#open.set(request, call);
     const delay = () => (world.chance(0.04) ? world.random.integer(1000, 35_000) : world.random.integer(1, 20));
-    const answer = (outcome: Outcome) => {
+    const respond = (outcome: Outcome) => {
       if (!this.#open.delete(request)) return;
       const isNote = call.kind === "extend" && returnedIn(call.details)?.lostAttempts;
       for (const code of this.codes.values())
-        if ("answer" in outcome && (call.kind === "store" || isNote) && code.id === call.id) code.isUnrecorded = false;
+        if ("response" in outcome && (call.kind === "store" || isNote) && code.id === call.id)
+          code.isUnrecorded = false;
       this.step({ kind: "answered", request, outcome });
     };
-    const giveUp = () => answer({ error: new SlctError("unreachable", "no answer") });
+    const giveUp = () => respond({ error: new SlctError("unreachable", "no answer") });
     const attempt = () => {
       if (world.chance(0.03)) return;
       const outcome = outcomeOf(() => world.serve(call, this.#name, `${this.#name} r${request}`));
       // A proxy may deliver a copy much later.
       if (call.kind === "store" && !call.waitMs && world.chance(0.3))
         world.after(world.random.integer(1, 10_000), () => outcomeOf(() => world.serve(call, this.#name, "")));
-      const isIdle = call.kind === "watch" || (call.kind === "poll" && "answer" in outcome && !String(outcome.answer));
-      if (!world.chance(0.06)) return world.after(delay() + (isIdle ? 500 : 0), () => answer(outcome));
+      const isIdle =
+        call.kind === "watch" || (call.kind === "poll" && "response" in outcome && !String(outcome.response));
+      if (!world.chance(0.06)) return world.after(delay() + (isIdle ? 500 : 0), () => respond(outcome));
       this.step({ kind: "unanswered", request });
       world.after(delay(), () => this.#open.has(request) && attempt());
     };
@@ -215,11 +217,11 @@ class Worker {
     world.after(call.timeoutMs ?? 30_000, giveUp);
   }
 
-  #run(handOut: number, effect: RunEffect): void {
+  #run(delivery: number, effect: RunEffect): void {
     const world = this.#world;
     if (effect.kind === "open") {
       const { ID: id, Lock: lock, Attempt: attempt, Data } = effect.state;
-      this.codes.set(handOut, {
+      this.codes.set(delivery, {
         id,
         lock,
         attempt,
@@ -228,14 +230,14 @@ class Worker {
         isUnrecorded: false,
         isOver: false,
       });
-      const working = [...this.codes.values()].filter(({ isPutBack, isOver }) => !isPutBack && !isOver);
+      const working = [...this.codes.values()].filter(({ isPutBack: isCommit, isOver }) => !isCommit && !isOver);
       expect(working.length, "slots").toBeLessThanOrEqual(concurrency);
     }
-    const code = this.codes.get(handOut);
-    if (effect.kind === "forget") this.codes.delete(handOut);
+    const code = this.codes.get(delivery);
+    if (effect.kind === "forget") this.codes.delete(delivery);
     if (code === undefined || effect.kind === "forget" || effect.kind === "results") return;
     const later = (ms: number, event: () => RunEvent) =>
-      world.after(ms, () => code.isOver || this.step({ kind: "run", handOut, event: event() }));
+      world.after(ms, () => code.isOver || this.step({ kind: "run", delivery, event: event() }));
     const threw = (error: unknown) => (): RunEvent => {
       code.isOver = true;
       return { kind: "threw", error, rescue: code.isUnrecorded ? { Data: code.done } : undefined };
@@ -267,7 +269,7 @@ class Worker {
 
 function outcomeOf(serve: () => unknown): Outcome {
   try {
-    return { answer: serve() };
+    return { response: serve() };
   } catch (error) {
     if (!(error instanceof SlctError)) throw error;
     return { error };

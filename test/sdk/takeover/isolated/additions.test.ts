@@ -29,8 +29,16 @@ function clientOf(version: Version, more: Pick<WorkerOptions, "codec"> = {}) {
 function deploy(version: Version, code: Code, more: Pick<WorkerOptions, "codec" | "warn"> = {}, options = {}) {
   const { process, worker } = releases[version];
   const client = clientOf(version, more.codec && { codec: more.codec });
-  const processes = [process("job", { version: 1, ...options }, code)];
-  return worker({ processes, client, clock: cluster.time, cached: 0, grace: 0, warn: () => undefined, ...more });
+  const workflows = [process("job", { version: 1, ...options }, code)];
+  return worker({
+    processes: workflows,
+    client,
+    clock: cluster.time,
+    cached: 0,
+    grace: 0,
+    warn: () => undefined,
+    ...more,
+  });
 }
 
 const start = (id: string, input: string | null = null) =>
@@ -84,9 +92,9 @@ describe("a rejected promise", () => {
     ] as const)("is read by a worker of %s", async ([version, expected]) => {
       let promise = "";
       const code: Code = async (p) => {
-        const answer = p.promise();
-        promise = answer.id;
-        const { message, cause, className = null, frames = null } = await failureOf(answer);
+        const response = p.promise();
+        promise = response.id;
+        const { message, cause, className = null, frames = null } = await failureOf(response);
         return [message, (cause as Error).message, className, frames];
       };
       deploy(version, code, more);
@@ -320,9 +328,9 @@ describe("in cluster version 3", () => {
 });
 
 /** Runs a worker of a release for one second. */
-async function shift(version: Version, processes: Required<WorkerOptions>["processes"]): Promise<void> {
+async function shift(version: Version, workflows: Required<WorkerOptions>["processes"]): Promise<void> {
   const worker = releases[version].worker({
-    processes,
+    processes: workflows,
     client: clientOf(version),
     clock: cluster.time,
     cached: 0,
@@ -384,16 +392,16 @@ describe("a retry with a cancelled child", () => {
   }
 
   async function fail(version: Version) {
-    const processes = definitionsOf(version);
+    const workflows = definitionsOf(version);
     const client = clientOf(version);
     const worker = releases[version].worker({
-      processes,
+      processes: workflows,
       client,
       clock: cluster.time,
       grace: 0,
       warn: () => undefined,
     });
-    await client.start(processes[0], null, { id: "1" });
+    await client.start(workflows[0], null, { id: "1" });
     await cluster.advance("2m");
     return worker;
   }

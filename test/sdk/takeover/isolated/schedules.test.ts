@@ -16,19 +16,19 @@ async function takeOver(first: Version, second: Version, writes: number): Promis
   const mortal: typeof cluster.fetch = async (url, init) => {
     if (life.signal.aborted) return never;
     const signal = AbortSignal.any([life.signal, ...(init.signal ? [init.signal] : [])]);
-    const answer = cluster.fetch(url, { ...init, signal });
+    const response = cluster.fetch(url, { ...init, signal });
     const isWrite = typeof init.body === "string" && init.body.includes('"process":"slct.schedule"');
     if (isWrite) left -= 1;
     const isLast = isWrite && left === 0;
-    await answer.catch(() => undefined);
+    await response.catch(() => undefined);
     if (isLast) life.abort();
-    return life.signal.aborted ? never : answer;
+    return life.signal.aborted ? never : response;
   };
   function deploy(version: Version, fetch: typeof cluster.fetch) {
     const { createClient, process, scheduler, worker } = releases[version];
-    const processes = [process("job", { version: 1 }, (p) => p.sleep("5m")), ...scheduler.processes];
+    const workflows = [process("job", { version: 1 }, (p) => p.sleep("5m")), ...scheduler.processes];
     const client = createClient({ endpoints: "http://memory", fetch, clock: cluster.time, retry });
-    worker({ client, clock: cluster.time, processes, warn: () => undefined });
+    worker({ client, clock: cluster.time, processes: workflows, warn: () => undefined });
   }
   try {
     deploy(first, mortal);

@@ -29,7 +29,7 @@ async function buy({ client }: TestCluster): Promise<string> {
 
 test("code that bears everything is let pass, after a death before and behind each put-back", async () => {
   let keys = new Set<string>();
-  const { runs, putBacks } = await explore(
+  const { runs, putBacks: commits } = await explore(
     shop((key) => keys.add(key)),
     {
       runs: 10,
@@ -40,9 +40,9 @@ test("code that bears everything is let pass, after a death before and behind ea
       },
     },
   );
-  expect(putBacks).toBeGreaterThan(1);
+  expect(commits).toBeGreaterThan(1);
   const steps = 2;
-  expect(runs).toBe(1 + 2 * putBacks + steps + 10);
+  expect(runs).toBe(1 + 2 * commits + steps + 10);
 });
 
 test("what is done twice is found, and the plan that shows it plays it again", async () => {

@@ -89,9 +89,9 @@ test("threads, channels of their own, children and cancellation", async () => {
     await p.sleep("1s");
     return n * 2;
   });
-  let undone: string[] = [];
+  let compensated: string[] = [];
   const parent = process("parent", { version: 1 }, async (p: ProcessContext) => {
-    p.defer(async () => void (await p.step("undo", ({ idempotencyKey }) => void undone.push(idempotencyKey))));
+    p.defer(async () => void (await p.step("undo", ({ idempotencyKey }) => void compensated.push(idempotencyKey))));
     const results = p.chan<number>(1);
     for (const n of [1, 2]) void p.go(async (p) => p.send(results, await p.call(child, n)));
     const sum = (await p.recv(results)) + (await p.recv(results));
@@ -101,7 +101,7 @@ test("threads, channels of their own, children and cancellation", async () => {
   await explore([parent, child], {
     runs,
     scenario: async ({ client }) => {
-      undone = [];
+      compensated = [];
       const { id } = await client.start(parent, null, { id: "1" });
       for (let version = -1, sum: unknown; sum === undefined;) {
         const { Vars, Version } = await client.getState(id, { after: version, ...hour });
@@ -110,7 +110,7 @@ test("threads, channels of their own, children and cancellation", async () => {
       expect(await client.vars(id)).toEqual({ sum: 6 });
       await client.cancel(id);
       await expect(client.result(id)).rejects.toMatchObject({ code: "cancelled" });
-      expect(new Set(undone).size).toBe(1);
+      expect(new Set(compensated).size).toBe(1);
     },
   });
 });

@@ -44,8 +44,8 @@ describe("W16 a worker that gets no work because the service", () => {
     const fetch: typeof cluster.fetch = (...args) => (isAway ? fail() : cluster.fetch(...args));
     const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
     const { slow } = slowProcess();
-    const processes = [slow, process("other", { version: 1 }, () => Promise.resolve())];
-    const lonely = worker({ processes, client, clock: cluster.time, warn: (text) => void texts.push(text) });
+    const workflows = [slow, process("other", { version: 1 }, () => Promise.resolve())];
+    const lonely = worker({ processes: workflows, client, clock: cluster.time, warn: (text) => void texts.push(text) });
     const line = `no work comes from the service: ${reason}`;
     await pass(2000);
     expect(texts).toEqual([line]);

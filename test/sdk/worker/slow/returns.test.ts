@@ -15,7 +15,7 @@ const warn = (message: string) => void warnings.push(message);
 const nap = process("nap", { version: 1 }, async (p, n: number) => (await p.sleep("1s"), n));
 
 /** How often workers got a state, by the minute. */
-function countHandOuts(): number[] {
+function countDeliveries(): number[] {
   const begun = cluster.time.now();
   const minutes: number[] = [];
   cluster.onRequest = ({ method, path }) => {
@@ -36,13 +36,13 @@ describe("a codec", () => {
       ...own,
       decode: (bytes) => (isOut ? Promise.reject(new Error("no key service")) : own.decode(bytes)),
     };
-    const handOuts = countHandOuts();
+    const deliveries = countDeliveries();
     cluster.worker({ processes: [nap], codec, warn });
     const client = cluster.newClient({ codec: own });
     const started = await client.start(nap, 7);
     await cluster.advance("1h");
-    expect(handOuts[0]).toBeGreaterThan(5);
-    expect(Math.max(...handOuts.slice(2))).toBe(1);
+    expect(deliveries[0]).toBeGreaterThan(5);
+    expect(Math.max(...deliveries.slice(2))).toBe(1);
     const line = `process ${started.id} is given back: the codec aes-gcm:1 cannot read what was stored: no key service (bad_answer)`;
     expect(warnings.slice(0, 2)).toEqual([line, `${line} (the last of 10 more like this)`]);
     expect(warnings.length).toBeLessThan(8);
@@ -120,7 +120,7 @@ test("W23 a reason with emoji pauses the process, however it is cut", async () =
 });
 
 test("W23 a process that cannot be paused now is paused later, and not handed out all the time", async () => {
-  const handOuts = countHandOuts();
+  const deliveries = countDeliveries();
   const count = cluster.onRequest;
   let isRefused = true;
   cluster.onRequest = (request) => (isRefused && request.path.endsWith("/pause") ? "drop" : count(request));
@@ -128,7 +128,7 @@ test("W23 a process that cannot be paused now is paused later, and not handed ou
   const { id } = await cluster.client.start(nap, 1);
   const bad = await cluster.client.start({ name: "bad", version: "1" }, null);
   await cluster.advance("10m");
-  expect(Math.max(...handOuts)).toBeLessThan(20);
+  expect(Math.max(...deliveries)).toBeLessThan(20);
   isRefused = false;
   await cluster.advance("2m");
   expect((await cluster.client.getState(bad.id)).PausedReason).toMatch(/^its code threw Error: \(returns\.test/);

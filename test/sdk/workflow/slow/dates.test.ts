@@ -47,9 +47,9 @@ test.each<[string, unknown]>([
     await p.call(box.of("message").see, value);
     await p.call(box.of("later").see, value, { startAt: p.now() + 1000 });
   });
-  const processes = [child, parent, ...box.processes, ...scheduler.processes];
+  const workflows = [child, parent, ...box.processes, ...scheduler.processes];
   const options = { codec: encrypted(new Uint8Array(16)) };
-  quietWorker({ processes, activities: [implement(task, (value) => see("activity", value))], ...options });
+  quietWorker({ processes: workflows, activities: [implement(task, (value) => see("activity", value))], ...options });
   const client = cluster.newClient(options);
   await cluster.complete(client.result(await client.start(parent, given)));
   await cluster.complete(schedules(client).set("schedule", child, given, { every: "1d" }));
@@ -153,8 +153,8 @@ test.each(Object.entries(values.ways))("a Date stays one, also in a replay and a
     return value;
   });
   const warnings: string[] = [];
-  const { processes, activities } = values;
-  quietWorker({ processes: [one, ...processes], activities, warn: (message) => void warnings.push(message) });
+  const { processes: workflows, activities } = values;
+  quietWorker({ processes: [one, ...workflows], activities, warn: (message) => void warnings.push(message) });
   expect(await cluster.complete(cluster.client.result(await cluster.client.start(one)))).toEqual(input);
   expect(warnings).toEqual([]);
 });

@@ -26,11 +26,11 @@ const subscription = process("subscription", { version: 1 }, async (p) => {
 
 test(`${iterations} iterations of a loop, and Data stays below 4 KB at every put-back`, async () => {
   const cluster = createTestCluster();
-  let [putBacks, largest] = [0, 0];
+  let [commits, largest] = [0, 0];
   cluster.onRequest = ({ method, body = "" }) => {
     if (method !== "PATCH") return undefined;
     const { Data } = JSON.parse(body) as { readonly Data: unknown };
-    putBacks += 1;
+    commits += 1;
     largest = Math.max(largest, Buffer.byteLength(JSON.stringify(Data)));
     return undefined;
   };
@@ -45,10 +45,10 @@ test(`${iterations} iterations of a loop, and Data stays below 4 KB at every put
   await cluster.advance(`${iterations / perDay} days`);
   const { total, receipts } = await cluster.client.result(started, { wait: 0 });
   await cluster.close();
-  console.log(`${iterations} iterations, ${putBacks} put-backs, Data at most ${largest} bytes, ${moves} moves of time`);
+  console.log(`${iterations} iterations, ${commits} put-backs, Data at most ${largest} bytes, ${moves} moves of time`);
   expect(total).toBe(30 * iterations);
   expect(new Set(receipts).size).toBe(10);
-  expect(putBacks).toBeGreaterThan(iterations);
+  expect(commits).toBeGreaterThan(iterations);
   expect(largest).toBeLessThan(dataBytesMax);
   // A worker that holds on to the process for a moment does not look at it all day long.
   expect(moves).toBeLessThan((10 * iterations) / perDay);

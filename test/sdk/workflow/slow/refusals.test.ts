@@ -10,12 +10,12 @@ useTestCluster();
 const quiet = { warn: () => undefined };
 const deep = (levels: number): unknown => (levels === 0 ? 1 : [deep(levels - 1)]);
 const echo = process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
-const circle: Record<string, unknown> = {};
-circle["self"] = circle;
+const deadlock: Record<string, unknown> = {};
+deadlock["self"] = deadlock;
 const wrong: [string, unknown, RegExp][] = [
   ["a Map", new Map([["a", 1]]), /cannot hold a Map/],
   ["a BigInt", 1n, /BigInt/],
-  ["a circle", circle, /circular/],
+  ["a circle", deadlock, /circular/],
   ["an integer beyond 2^53", 2 ** 60, /beyond 2\^53/],
   ["what is nested too deeply", deep(70), /deeper than 58 levels/],
 ];

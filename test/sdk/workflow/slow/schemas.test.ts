@@ -71,9 +71,13 @@ test("every handler gets the output of an asynchronous schema, from outside and 
     for (const ref of refs) results.push(await p.call(ref, code), await p.call(external(ref), outside));
     return results;
   });
-  const processes = [alone, caller, ...shop.processes, ...box.processes, ...scheduler.processes];
+  const workflows = [alone, caller, ...shop.processes, ...box.processes, ...scheduler.processes];
   const warnings: string[] = [];
-  quietWorker({ processes, activities: [implement(task, (value) => value)], warn: (one) => void warnings.push(one) });
+  quietWorker({
+    processes: workflows,
+    activities: [implement(task, (value) => value)],
+    warn: (one) => void warnings.push(one),
+  });
 
   for (const ref of refs) {
     expect([await run(ref, code), await run(external(ref), outside)]).toEqual([output, output]);

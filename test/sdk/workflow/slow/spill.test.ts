@@ -13,7 +13,7 @@ import type { Release } from "../../takeover/stories.js";
 useTestCluster({ namespace: undefined });
 
 const released = (await import(new URL("../../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Release;
-const large = (letter: string, length = 20_000) => letter.repeat(length);
+const large = (storedSignal: string, length = 20_000) => storedSignal.repeat(length);
 
 /** @returns the lengths of the commits from now on */
 function commits(): number[] {
@@ -74,13 +74,17 @@ test("a carry that is replaced each time does not make the journal grow", async 
 });
 
 test("loops in threads and in loops keep their carries, with a crash at any write", async () => {
-  const grow = (p: ProcessContext, letter: string, inner?: (p: ProcessContext) => Promise<number>): Promise<number> =>
-    p.loop<string[], number>([large(letter, 5000)], async (all, p) => {
+  const grow = (
+    p: ProcessContext,
+    storedSignal: string,
+    inner?: (p: ProcessContext) => Promise<number>,
+  ): Promise<number> =>
+    p.loop<string[], number>([large(storedSignal, 5000)], async (all, p) => {
       if (all.length === 3) return p.done(all.join("").length);
       await p.sleep(inner ? 700 : 1000);
       return [
         ...all,
-        await p.step("more", () => letter),
+        await p.step("more", () => storedSignal),
         ...(inner && all.length === 1 ? [large("y", await inner(p))] : []),
       ];
     });
