@@ -79,7 +79,16 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const access = new Access(node, tokens);
   const memory = new Memory({ ...defaultMemoryLimits(), ...options.memory });
   const api: Api = {
-    ...{ node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs },
+    node,
+    rules,
+    pages,
+    access,
+    metrics,
+    drain,
+    memory,
+    logger,
+    heartbeatMs,
+    backupIdleMs,
     load: new Load(),
     clusterId: options.clusterId,
     sessions: options.sessions,

@@ -115,7 +115,8 @@ export interface Rooms {
 const lostText = "the records of this node are lost; they come from the leader";
 
 export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeHooks, opened: Opened): Rooms {
-  const [{ identity, log, store, needsSnapshot }, { logger }] = [opened, hooks];
+  const { identity, log, store, needsSnapshot } = opened;
+  const { logger } = hooks;
   const metrics = createMetrics(hooks.registry, gaugesOf(context));
   const raft = createRaft(config, opened, { random: context.environment.random, limits: hooks.raftLimits });
   const health = createHealth(context, { config, hooks, opened }, { raft, metrics });
@@ -146,7 +147,11 @@ export function assemble(context: RoomsContext, config: NodeConfig, hooks: NodeH
   const members = new Members({
     context,
     config,
-    ...{ identity, log, store, instances: opened.instances, refusals: opened.refusals ?? new Refusals() },
+    identity,
+    log,
+    store,
+    instances: opened.instances,
+    refusals: opened.refusals ?? new Refusals(),
     keepSeed: opened.keepSeed,
     version: hooks.version,
     raft,
@@ -193,9 +198,12 @@ function createHealth(
   { raft, metrics }: Pick<Rooms, "raft" | "metrics">,
 ): Health {
   const { config, hooks, opened } = given;
-  const [{ store, needsSnapshot }, { logger }] = [opened, hooks];
+  const { store, needsSnapshot } = opened;
+  const { logger } = hooks;
   const health = new Health({
-    ...{ ...opened.upkeep, self: config.id, files: hooks.files },
+    ...opened.upkeep,
+    self: config.id,
+    files: hooks.files,
     others: () => raft.configuration.members.map(({ id }) => id).filter((id) => id !== config.id),
     voters: () => votersOf(raft.configuration),
     store,
@@ -218,7 +226,9 @@ function createBackup(
   { config, hooks, opened }: Given,
   { raft, health, members }: Pick<Rooms, "raft" | "health" | "members">,
 ): ContinuousBackup | undefined {
-  const [{ backup: target, logger }, { identity, log, store }, { id: self, clusterId }] = [hooks, opened, config];
+  const { backup: target, logger } = hooks;
+  const { identity, log, store } = opened;
+  const { id: self, clusterId } = config;
   if (target === undefined) return undefined;
   const first = firstConfiguration(identity.members);
   const { time } = context.environment;
@@ -226,7 +236,13 @@ function createBackup(
   const stores = hooks.largeValues?.stores;
   const owner = () => ({ clusterId, mark: seedOf(store) });
   return new ContinuousBackup({
-    ...{ target, self, clusterId, raft, log, store, logger },
+    target,
+    self,
+    clusterId,
+    raft,
+    log,
+    store,
+    logger,
     place: opened.place,
     isRestored: () => identity.restored !== undefined || storedSettings(store).restoredFrom !== undefined,
     lostKeyFile: () =>
@@ -253,7 +269,9 @@ function createSweeper(
   if (target === undefined) return undefined;
   const others = () => members.board.others().map((status) => status.backup);
   return new Sweeper({
-    ...{ target, store, logger },
+    target,
+    store,
+    logger,
     owner: () => ({ clusterId: config.clusterId, mark: seedOf(store) }),
     isOnDuty: () => raft.leader === config.id && members.catchUp.done && store.get(keys.meta) !== undefined,
     fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, context.leadership()),

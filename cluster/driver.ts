@@ -175,7 +175,9 @@ export class Driver {
   /** Applies committed entries while the disk still writes later ones. */
   async #applyDuring(write: Promise<void>): Promise<void> {
     let isOver = false;
-    const end = () => void (isOver = true);
+    const end = () => {
+      isOver = true;
+    };
     write.then(end, end);
     for (;;) {
       if (!this.#isBehind) return;
@@ -195,7 +197,8 @@ export class Driver {
   #apply(): void {
     const end = Math.min(this.#committed.length, this.#applyFrom + applyEntriesMax);
     if (this.#applyFrom === end) return;
-    const [startedMs, startedCpuMs] = [this.#time.nowMs(), cpuMs()];
+    const startedMs = this.#time.nowMs();
+    const startedCpuMs = cpuMs();
     do {
       const entry = this.#committed[this.#applyFrom];
       invariant(entry !== undefined, "only entries that are there are applied");

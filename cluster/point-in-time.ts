@@ -56,7 +56,8 @@ export async function restoreToPoint(options: PointInTimeOptions): Promise<Resto
 
 async function restoreFrom({ workDir, file, ...options }: PointInTimeOptions & DownloadOptions): Promise<Restored> {
   const { clusterId, index, configuration } = await downloadSnapshot(options, new LevelIncoming(workDir));
-  const [first, earliest] = [decodeConfiguration(configuration), options.snapshots[0]];
+  const first = decodeConfiguration(configuration);
+  const earliest = options.snapshots[0];
   invariant(first !== undefined && earliest !== undefined, "a snapshot was read, and has members");
   // A store that has failed also rejects the calls below.
   const store = await LevelStore.open({ dir: join(workDir, incomingName), overlayBytesMax, onError: () => undefined });

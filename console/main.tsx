@@ -113,7 +113,8 @@ function Foot({ isLive }: { isLive: boolean }) {
     document.documentElement.style.colorScheme = scheme;
     localStorage.setItem("scheme", scheme);
   }, [scheme]);
-  const [user, index] = [rights.use()?.Name, logIndex.use()];
+  const user = rights.use()?.Name;
+  const index = logIndex.use();
   return (
     <footer class="row spread">
       <small>{isLive ? `Live, log ${number(index)}` : "No connection"}</small>

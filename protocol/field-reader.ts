@@ -8,8 +8,16 @@ import type { Json } from "./responses.js";
 /** Bytes of the copy. */
 const keptMax = 4 * 1024 * 1024;
 
-const [quote, backslash, comma, colon, space, zero] = [0x22, 0x5c, 0x2c, 0x3a, 0x20, 0x30];
-const [beginList, endList, beginObject, endObject] = [0x5b, 0x5d, 0x7b, 0x7d];
+const quote = 0x22;
+const backslash = 0x5c;
+const comma = 0x2c;
+const colon = 0x3a;
+const space = 0x20;
+const zero = 0x30;
+const beginList = 0x5b;
+const endList = 0x5d;
+const beginObject = 0x7b;
+const endObject = 0x7d;
 
 type Paths = readonly (readonly string[])[];
 

@@ -97,7 +97,8 @@ export interface Key {
 /** How every key begins. JSON escapes no character of a key, so a sweep finds keys in stored bytes. */
 export const keyMark = "slctv1~";
 const keyForm = String.raw`(?!${encodedMark})${keyMark}([\w.-]{1,64})~([\w.-]{0,40})~(\d{1,15})~([0-9a-f]{24})~([0-9a-f]{64})`;
-const [oneKey, allKeys] = [new RegExp(`^${keyForm}$`), new RegExp(keyForm, "g")];
+const oneKey = new RegExp(`^${keyForm}$`);
+const allKeys = new RegExp(keyForm, "g");
 
 export function keyText({ cluster, namespace, atMs, secret, sha256 }: Key): string {
   return keyMark + [cluster, namespace, atMs, secret, sha256].join("~");

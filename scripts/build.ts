@@ -70,8 +70,16 @@ async function sdkSources(): Promise<string[]> {
   const modules = sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk");
   const entryPoints = [...modules, "sdk/ai/chat.ts", "src/embedded/embed.ts", "src/testing/testing.ts"];
   const { metafile } = await build({
-    ...{ absWorkingDir: root, entryPoints, outdir: "dist", platform: "node", format: "esm", packages: "external" },
-    ...{ bundle: true, splitting: true, metafile: true, write: false },
+    absWorkingDir: root,
+    entryPoints,
+    outdir: "dist",
+    platform: "node",
+    format: "esm",
+    packages: "external",
+    bundle: true,
+    splitting: true,
+    metafile: true,
+    write: false,
   });
   return Object.keys(metafile.inputs);
 }
@@ -79,7 +87,12 @@ async function sdkSources(): Promise<string[]> {
 async function transpile(entryPoints: string[], options: BuildOptions): Promise<void> {
   const { outputFiles } = await build({
     ...options,
-    ...{ absWorkingDir: root, entryPoints, outbase: ".", platform: "node", target: "node20", write: false },
+    absWorkingDir: root,
+    entryPoints,
+    outbase: ".",
+    platform: "node",
+    target: "node20",
+    write: false,
   });
   for (const { path, contents } of outputFiles) writeIfChanged(path, contents);
 }

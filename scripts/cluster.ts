@@ -58,7 +58,8 @@ function parseOptions(argv: readonly string[]): Options {
       problems.push(`${flag} must be a number in ${min}–${max}`);
     return written === undefined ? undefined : value;
   };
-  const [nodes, port] = [number("--nodes", 1, 9), number("--port", 1, 65_000)];
+  const nodes = number("--nodes", 1, 9);
+  const port = number("--port", 1, 65_000);
   const data = own.get("--data") ?? ".slct";
   if (data === "") problems.push("--data needs a directory");
   const chosen = ["only", "add", "remove"].filter((name) => own.has(`--${name}`));

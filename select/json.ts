@@ -66,7 +66,9 @@ const bytes = { quote: 0x22, backslash: 0x5c, openList: 0x5b, closeList: 0x5d, o
 
 /** The levels of objects and lists. */
 export function depthOf(text: Raw): number {
-  let [depth, deepest, isInString] = [0, 0, false];
+  let depth = 0;
+  let deepest = 0;
+  let isInString = false;
   for (let at = 0; at < text.length; at++) {
     const byte = text[at];
     if (byte === bytes.backslash) at++;

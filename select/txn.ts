@@ -186,7 +186,8 @@ export class Txn implements DraftTxn, ChanTxn {
   /** Written out twice, because every entry makes one: with a spread, applying an entry takes a quarter longer. */
   #meta(): Meta {
     const { nowMs, seed, settings, values, closed } = this;
-    const [seq, counts] = [this.#seq, this.#counts];
+    const seq = this.#seq;
+    const counts = this.#counts;
     if (!this.has("closedAt")) return { seq, nowMs, seed, settings, counts, values };
     return { seq, nowMs, seed, settings, counts, values, closed };
   }

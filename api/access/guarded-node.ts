@@ -79,7 +79,8 @@ export class GuardedNode implements Node {
   }
 
   async submitAndWait<C extends Waitable>(build: (ref: Ref) => C, options: Waiting): Promise<Committed<ResponseOf<C>>> {
-    const [token, command] = [this.#token, build(noRef)];
+    const token = this.#token;
+    const command = build(noRef);
     const check = () => checkCommand(this.#token, command);
     check();
     const admission = needsAdmission(token, command) ? await this.#admit(command) : {};

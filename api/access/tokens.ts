@@ -49,7 +49,8 @@ const remarkPattern = /^(#|;|\(|\/\/|\/\*|--$)|#$/;
 export function parseTokens(text: string, onSlip: OnSlip = () => undefined): Token[] {
   const problems: string[] = [];
   const tokens: Token[] = [];
-  const [rightsByName, nameByHash] = [new Map<string, string>(), new Map<string, string>()];
+  const rightsByName = new Map<string, string>();
+  const nameByHash = new Map<string, string>();
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
     const words = line.replace(/^\ufeff/, "").match(/\S+/g) ?? [];
     if (words.length === 0 || words[0]?.startsWith("#") === true) continue;

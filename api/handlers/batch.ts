@@ -37,7 +37,8 @@ export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promis
   await reachMinIndex(exchange);
   const batch = new Batch(exchange, changes, ShareIndex === true);
   const responses: Promise<Chunk[]>[] = [];
-  let [taking, turn] = [0, 0];
+  let taking = 0;
+  let turn = 0;
   for (const [position, item] of Requests.entries()) {
     // Nobody would get the values that it receives.
     if (exchange.res.destroyed) break;
@@ -94,7 +95,10 @@ class Batch {
     const text = rawOf(item.Body) as Buffer | undefined;
     const body = text && !isNull(text) ? text : undefined;
     const opened = openInner(this.#whole, this.#changes, {
-      ...{ method: item.Method, url: item.Path, body, onSubmit },
+      method: item.Method,
+      url: item.Path,
+      body,
+      onSubmit,
       requestId: item.RequestId ?? (this.#name && `${this.#name}/${position}`),
       ifVersion: item.IfVersion ?? undefined,
       mayShare: this.#shares && (body?.length ?? 0) <= sharedBytesMax,

@@ -111,11 +111,13 @@ async function pageOf(exchange: Exchange): Promise<Awaited<ReturnType<Node["chan
   const { api, query } = exchange;
   const prefix = namePrefix(query.get("prefix") ?? "", "prefix", chanBytesMax);
   const limit = limitOf(query);
-  const [cursor, closedBeforeMs] = [cursorOf(query), instantOf(query, "before")];
+  const cursor = cursorOf(query);
+  const closedBeforeMs = instantOf(query, "before");
   await freshen(exchange);
   const index = api.node.appliedIndex;
   const page = await api.node.chans({
-    ...{ prefix, limit },
+    prefix,
+    limit,
     ...(cursor !== undefined && { cursor }),
     ...(closedBeforeMs !== undefined && { closedBeforeMs }),
   });

@@ -47,7 +47,8 @@ async function withoutDefinitions(node: Pick<Node, "states">, query: StateQuery)
 
 function queryOf(exchange: Exchange): StateQuery {
   const { query } = exchange;
-  const [sinceMs, beforeMs] = [instantOf(query, "since"), instantOf(query, "before")];
+  const sinceMs = instantOf(query, "since");
+  const beforeMs = instantOf(query, "before");
   const order =
     oneOf(orders, filterOf(query, "order"), "order") ?? ((sinceMs ?? beforeMs) === undefined ? "id" : "oldest");
   const labels = checkedLabels(labelsOf(query).map(splitLabel));
@@ -72,7 +73,8 @@ function queryOf(exchange: Exchange): StateQuery {
 /** A type is a prefix too. With both, the longer one counts. */
 function prefixOf({ api, query }: Exchange): string {
   const read = (name: string) => namePrefix(query.get(name) ?? "", name, api.rules.limits.idBytesMax);
-  const [prefix, type] = [read("prefix"), read("type")];
+  const prefix = read("prefix");
+  const type = read("type");
   if (type.includes("/")) refuse('type is the part of an ID before its first "/".');
   if (type === "" || prefix.startsWith(`${type}/`)) return prefix;
   return type.startsWith(prefix) ? `${type}/` : refuse("No ID can have both this type and this prefix.");

@@ -89,7 +89,8 @@ export async function getValue(exchange: Exchange): Promise<undefined> {
 }
 
 export async function sweepValues({ api, query }: Exchange): Promise<Reply> {
-  const [isDryRun, { sweep }] = [flagOf(query, "dryRun"), storeOf(api)];
+  const isDryRun = flagOf(query, "dryRun");
+  const { sweep } = storeOf(api);
   if (sweep === undefined) throw new SlctError("not_found", "A test cluster keeps all its large values.");
   const reply = json(200, await sweep(isDryRun), api.node.appliedIndex);
   return isDryRun ? { ...reply, changed: false } : reply;

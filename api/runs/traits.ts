@@ -25,7 +25,8 @@ const awaited = { isAwaited: true } as const;
 
 export function withRunTraits<C extends Command>(command: C, clusterVersion: number): C {
   if ((command.kind !== "put" && command.kind !== "patch") || !has(clusterVersion, "endTraits")) return command;
-  const [own, ofChildren] = [ownMembers(command), childMembers(command, has(clusterVersion, "references"))];
+  const own = ownMembers(command);
+  const ofChildren = childMembers(command, has(clusterVersion, "references"));
   return (own ?? ofChildren) ? Object.assign({}, command, own, ofChildren) : command;
 }
 

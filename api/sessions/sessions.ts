@@ -50,7 +50,8 @@ export class Sessions {
    * @throws SlctError or HttpRefusal, before anything is written
    */
   async serve({ req, res, headers, signal }: Opening): Promise<void> {
-    const [worker, token] = [namedWorkerOf(req), bearerOf(req)];
+    const worker = namedWorkerOf(req);
+    const token = bearerOf(req);
     const outlet = new ResponseOutlet(res, headers);
     const name = await this.#admit(req, { worker, token }, outlet);
     this.#open.set(name, { token, outlet, isPosting: false });
@@ -92,7 +93,8 @@ export class Sessions {
 
   async #admit(req: IncomingMessage, opener: Opener, outlet: ResponseOutlet): Promise<string> {
     const body = await neededBytesOf(req, this.#limits);
-    const [opening, bytes] = [this.#opening, body.length];
+    const opening = this.#opening;
+    const bytes = body.length;
     if (this.#stopped) throw new SlctError("no_leader", this.#stopped.reason);
     if (opening.count >= opensMax || opening.bytes + bytes > openBodiesMax * this.#limits.bodyBytesMax)
       throw new SlctError("overloaded", "Too many sessions are being opened at once.");

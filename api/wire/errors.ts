@@ -16,7 +16,8 @@ const lengthMax = { message: 16 * 1024, code: 1024 } as const;
 const decoder = new TextDecoder();
 
 export function errorOf({ Message, Code, Details, Class, Frames, Cause }: BodyOf<"FailBody">["Error"]): WrittenError {
-  const [code, details] = [textOf(Code, "Error.Code"), valueOf(Details, "Error.Details")];
+  const code = textOf(Code, "Error.Code");
+  const details = valueOf(Details, "Error.Details");
   return withBoundedTrace({
     ...headOf({ message: Message, code }),
     ...(details !== undefined && { details }),

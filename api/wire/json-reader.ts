@@ -114,11 +114,14 @@ function readValue(scan: Scan, depth: number, inside: Field["inside"]): Envelope
     case 0x22:
       return readString(scan);
     case 0x74:
-      return (skipWord(scan, "true"), true);
+      skipWord(scan, "true");
+      return true;
     case 0x66:
-      return (skipWord(scan, "false"), false);
+      skipWord(scan, "false");
+      return false;
     case 0x6e:
-      return (skipWord(scan, "null"), null);
+      skipWord(scan, "null");
+      return null;
     default: {
       const start = scan.at;
       skipNumber(scan, first);
@@ -134,7 +137,10 @@ function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
   let lenientKeys: Set<string> | undefined;
   scan.at += 1;
   skipSpace(scan);
-  if (byteAt(scan) === 0x7d) return ((scan.at += 1), object);
+  if (byteAt(scan) === 0x7d) {
+    scan.at += 1;
+    return object;
+  }
   do {
     const key = readKey(scan);
     const field = fields.exact.get(key) ?? fields.anyCase.get(key.toLowerCase());
@@ -170,7 +176,10 @@ function readArray(scan: Scan, depth: number, inside: Field["inside"]): Envelope
   const items: Envelope[] = [];
   scan.at += 1;
   skipSpace(scan);
-  if (byteAt(scan) === 0x5d) return ((scan.at += 1), items);
+  if (byteAt(scan) === 0x5d) {
+    scan.at += 1;
+    return items;
+  }
   scan.positions.push(0);
   do {
     scan.positions[scan.positions.length - 1] = items.length;
@@ -220,7 +229,10 @@ function skipObject(scan: Scan, depth: number): void {
   checkDepth(scan, depth);
   scan.at += 1;
   skipSpace(scan);
-  if (byteAt(scan) === 0x7d) return void (scan.at += 1);
+  if (byteAt(scan) === 0x7d) {
+    scan.at += 1;
+    return;
+  }
   const row = depth * keysPerRow;
   while (keyHashes.length < row + keysPerRow) {
     keyHashes.push(0);
@@ -258,7 +270,10 @@ function skipArray(scan: Scan, depth: number): void {
   checkDepth(scan, depth);
   scan.at += 1;
   skipSpace(scan);
-  if (byteAt(scan) === 0x5d) return void (scan.at += 1);
+  if (byteAt(scan) === 0x5d) {
+    scan.at += 1;
+    return;
+  }
   for (;;) {
     skipValue(scan, depth);
     if (endsAfterItem(scan, 0x5d)) return;

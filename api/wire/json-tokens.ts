@@ -123,7 +123,10 @@ export function skipString(scan: Scan): void {
   let at = scan.at + 1;
   while (at < end) {
     const byte = bytes[at] as number;
-    if (byte === 0x22) return void (scan.at = at + 1);
+    if (byte === 0x22) {
+      scan.at = at + 1;
+      return;
+    }
     if (byte === 0x5c) {
       scan.escaped = true;
       scan.at = at + 1;
@@ -241,7 +244,8 @@ export function fail(scan: Scan, why: string, code: ErrorCode = "bad_json"): nev
 
 /** As editors count it. */
 function placeIn({ bytes, at }: Scan): string {
-  let [line, start] = [1, 0];
+  let line = 1;
+  let start = 0;
   for (let i = 0; i < at; i += 1) if (bytes[i] === 0x0a) [line, start] = [line + 1, i + 1];
   return `line ${line}, column ${bytes.toString("utf8", start, at).length + 1}`;
 }

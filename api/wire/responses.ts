@@ -3,8 +3,8 @@
  *
  * Only {@link deliveryChunks} shows the lock of a state: it is for the holder.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { shownCase } from "../runs/traits.js";
 import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
 import type { StateDelivery } from "../../select/outcome.js";

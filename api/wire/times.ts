@@ -56,7 +56,8 @@ const unitMs = { seconds: 1000, milliseconds: 1, microseconds: 0.001 } as const;
  * A number that is an instant of these years in another unit is a mistake. In its own unit it would be a day of early 1970, or
  * lie 30,000 years ahead.
  */
-const [plausibleMs, implausibleMs] = [Date.UTC(2000, 0), Date.UTC(2200, 0)];
+const plausibleMs = Date.UTC(2000, 0);
+const implausibleMs = Date.UTC(2200, 0);
 
 function checkUnit(value: number, unit: keyof typeof unitMs, where: string): void {
   for (const [other, oneMs] of Object.entries(unitMs)) {
@@ -94,7 +95,8 @@ function textMs(text: string, where: string): number {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = match
     .slice(1, 7)
     .map((part) => Number(part ?? 0));
-  const [offsetHours, offsetMinutes] = [Number(match[10] ?? 0), Number(match[11] ?? 0)];
+  const offsetHours = Number(match[10] ?? 0);
+  const offsetMinutes = Number(match[11] ?? 0);
   const midnight = new Date(0);
   midnight.setUTCFullYear(year, month - 1, day);
   const exists = midnight.getUTCMonth() === month - 1 && midnight.getUTCDate() === day;

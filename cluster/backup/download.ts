@@ -40,7 +40,8 @@ export interface Records {
   stateHash(): Promise<StateMark>;
 }
 
-const [partsAtOnce, objectsAtOnce] = [2, 16];
+const partsAtOnce = 2;
+const objectsAtOnce = 16;
 
 /** Stores the newest usable snapshot that is not behind the wanted point. @throws BackupError, StoreError */
 export async function downloadSnapshot(options: DownloadOptions, incoming: Incoming): Promise<ArchiveHeader> {

@@ -63,7 +63,8 @@ export class LogUpload {
   async upload(): Promise<void> {
     const { store, stampMs } = this.#parts;
     this.#index ??= await this.#findEnd();
-    const [last, begunMs] = [store.appliedIndex, stampMs()];
+    const last = store.appliedIndex;
+    const begunMs = stampMs();
     while (this.#index < last) this.#index = await this.#uploadBehind(this.#index, last);
     this.#pendingSinceMs = store.appliedIndex > this.#index ? begunMs : undefined;
   }

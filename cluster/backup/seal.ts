@@ -30,8 +30,12 @@ export interface SealedPosition {
 
 const magic = Buffer.from("slctbak");
 const format = 1;
-const [markAt, keyIdAt, bodyAt] = [8, 16, 24];
-const [nonceBytes, tagBytes, checksumBytes] = [12, 16, 4];
+const markAt = 8;
+const keyIdAt = 16;
+const bodyAt = 24;
+const nonceBytes = 12;
+const tagBytes = 16;
+const checksumBytes = 4;
 const noKeyId = "0".repeat(16);
 const cipherName = "aes-256-gcm";
 /** No object is written that is nearly as large. */
@@ -58,7 +62,8 @@ export function envelopeOf(bytes: Buffer, { name, url }: SealedPosition): Envelo
     throw new DamageError(`${url} is damaged: its checksum is wrong`);
   if (bytes[magic.length] !== format)
     throw new BackupError(`${url} has format ${bytes[magic.length]}, which a newer slct wrote. Use that release`);
-  const [mark, keyId] = [bytes.toString("hex", markAt, keyIdAt), bytes.toString("hex", keyIdAt, bodyAt)];
+  const mark = bytes.toString("hex", markAt, keyIdAt);
+  const keyId = bytes.toString("hex", keyIdAt, bodyAt);
   return keyId === noKeyId ? { mark } : { mark, keyId };
 }
 

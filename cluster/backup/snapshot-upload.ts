@@ -161,7 +161,8 @@ export class SnapshotUpload {
 
   /** @returns the last index that the log reaches from `index` without a gap */
   async #followLog(index: Index): Promise<Index> {
-    let [reached, bytes] = [index, 0];
+    let reached = index;
+    let bytes = 0;
     for await (const object of this.#parts.folder.logBehind(index)) {
       if (object.first > reached + 1) break;
       reached = Math.max(reached, object.last);
@@ -173,12 +174,14 @@ export class SnapshotUpload {
 
   async #uploadView(): Promise<Base> {
     const { folder, store, term, stampMs } = this.#parts;
-    const [logBytesBefore, takenMs] = [this.#logBytes, stampMs()];
+    const logBytesBefore = this.#logBytes;
+    const takenMs = stampMs();
     const view = await store.readView();
     try {
       const header = this.#parts.header(view);
       const id = { index: view.index, term: term(), timeMs: Math.floor(header.nowMs) };
-      let [parts, bytes] = [0, 0];
+      let parts = 0;
+      let bytes = 0;
       for await (const part of this.#cut(writeArchive(view, header))) bytes += await folder.putPart(id, ++parts, part);
       await folder.putSnapshot(id, { parts, bytes, takenMs });
       if (id.index >= (this.#gap?.index ?? 0)) this.#gap = undefined;
@@ -193,7 +196,9 @@ export class SnapshotUpload {
   /** Joins the pieces of an archive to parts, and rests between them, so that requests keep most of the processor. */
   async *#cut(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     const { time, signal } = this.#parts;
-    let [part, filled, begunMs] = [Buffer.allocUnsafe(partBytes), 0, time.nowMs()];
+    let part = Buffer.allocUnsafe(partBytes);
+    let filled = 0;
+    let begunMs = time.nowMs();
     for await (const piece of pieces) {
       signal.throwIfAborted();
       for (let at = 0; at < piece.length;) {

@@ -102,7 +102,9 @@ export class Instances {
     if (this.#progressFile === undefined) return Promise.resolve();
     const text = `${JSON.stringify(Object.fromEntries(this.#progress))}\n`;
     // After a failure, the next interval tries again.
-    return replaceFileLater(this.#progressFile, text).catch(() => void (this.#isProgressNew = true));
+    return replaceFileLater(this.#progressFile, text).catch(() => {
+      this.#isProgressNew = true;
+    });
   }
 
   #write(): void {

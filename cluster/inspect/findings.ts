@@ -100,7 +100,13 @@ export function* addToGroups(reader: Reader, state: State, groups: Map<string, G
     const { count = 0, waitedMs = 0 } = reader.similar(Chan, Op) ?? {};
     const usual = usualPartners(reader, { chan: Chan, side: Op });
     groups.set(key, {
-      ...{ States, Op, Chans, Count: 1, Oldest: state.id, Since, Partners: usual.length > 0 ? usual : own },
+      States,
+      Op,
+      Chans,
+      Count: 1,
+      Oldest: state.id,
+      Since,
+      Partners: usual.length > 0 ? usual : own,
       ...(count > 0 && { UsualMs: Math.round(waitedMs / count) }),
     });
     if (reader.endsStep()) yield;

@@ -26,8 +26,13 @@ export function problemIn(reader: Reader, state: State, workers?: readonly Worke
   const { id, status, version, createdAtMs, paused, lastError, lastDetails, callback } = state;
   if (!id.includes("/")) return undefined;
   const out: StateOut = {
-    ...{ ID: id, Status: status, Version: version, Selects: [], Results: [] },
-    ...{ CreatedAt: createdAtMs, UpdatedAt: sinceOf(reader, state) },
+    ID: id,
+    Status: status,
+    Version: version,
+    Selects: [],
+    Results: [],
+    CreatedAt: createdAtMs,
+    UpdatedAt: sinceOf(reader, state),
     ...(state.labels?.includes(`${markLabel}=owed`) && { Labels: { [markLabel]: "owed" } }),
     ...(paused && { PausedReason: paused.reason }),
     ...(lastError !== undefined && { LastError: lastError }),

@@ -30,7 +30,10 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   const Waits: WaitOut[] = [];
   for (const wait of placed) Waits.push(gateAt(wait.Chan) ? wait : yield* withPlace(reader, state, wait, Infinity));
   return {
-    ...{ ID: id, Status: status, Since, Attempt: state.attempt },
+    ID: id,
+    Status: status,
+    Since,
+    Attempt: state.attempt,
     ...(lock?.worker !== undefined && { Worker: lock.worker }),
     ...(lock && { LeaseUntil: lock.untilMs }),
     ...(delayed && { DelayedUntil: delayed.untilMs }),
@@ -99,7 +102,9 @@ const texts: Partial<Record<ChangeKind, keyof ChangeOut>> = { handed_out: "Worke
 
 function changeOut(reader: Reader, [Kind, atMs, Index, text, other, chan]: Change): ChangeOut {
   return {
-    ...{ Kind, At: Math.floor(atMs), Index },
+    Kind,
+    At: Math.floor(atMs),
+    Index,
     ...(text != null && { [texts[Kind] ?? "Select"]: text }),
     ...(chan != null && reader.sees(chan) && { Chan: chan }),
     ...(other != null && { Other: reader.party(other) }),

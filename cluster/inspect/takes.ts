@@ -23,8 +23,11 @@ export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut 
   const { limit } = reader.state(need.limit) ?? {};
   const { count, periodMs } = boundOf({ id: poolId(need), limit, fallback: pool.fallback });
   const Limit: LimitUseOut = {
-    ...{ ID: need.limit, ...(need.key !== undefined && { Key: need.key }) },
-    ...{ Count: count, ...(periodMs !== undefined && { Period: periodMs / 1000 }), InUse: pool.used },
+    ID: need.limit,
+    ...(need.key !== undefined && { Key: need.key }),
+    Count: count,
+    ...(periodMs !== undefined && { Period: periodMs / 1000 }),
+    InUse: pool.used,
     ...(pool.restsUntilMs > 0 && { RestsUntil: Math.ceil(pool.restsUntilMs) }),
   };
   return { ...wait, Of: pool.waiting, Limit, Partners: existing(reader, [...new Set(pool.holders)], "holder") };

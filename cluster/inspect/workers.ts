@@ -118,7 +118,8 @@ export class Workers {
 
   /** A lease from before this node started. Its holder may be too busy to poll, and has polled for that type earlier. */
   addRunning({ id, lock, updatedAtMs }: State, nowMs: number): void {
-    const [worker, prefix] = [lock?.worker, typePrefixOf(id)];
+    const worker = lock?.worker;
+    const prefix = typePrefixOf(id);
     if (worker === undefined || this.#holders.has(id)) return;
     this.#hold(id, worker, nowMs);
     if (prefix !== "") this.#poll({ prefix, worker }, updatedAtMs);

@@ -225,7 +225,8 @@ function decodeHint(reader: MsgpackReader): ConflictHint | undefined {
 }
 
 function decodeStatus(reader: MsgpackReader, fields: number): NodeStatus {
-  const [hasTokens, hasBackup] = [fields > fieldCounts.status, fields === fieldsWithBackup];
+  const hasTokens = fields > fieldCounts.status;
+  const hasBackup = fields === fieldsWithBackup;
   const who = { id: reader.string(idBytesMax), api: reader.string(textBytesMax), role: oneOf(roles, reader) };
   const term = reader.uint(termMax);
   const leader = reader.nil() ? null : reader.string(idBytesMax);
@@ -282,7 +283,9 @@ function decodeInstance(reader: MsgpackReader): string {
 
 function decodeRequest(reader: MsgpackReader): MembershipRequest {
   const kind = oneOf(requestKinds, reader);
-  const [id, peer, api] = [reader.string(idBytesMax), reader.string(textBytesMax), reader.string(textBytesMax)];
+  const id = reader.string(idBytesMax);
+  const peer = reader.string(textBytesMax);
+  const api = reader.string(textBytesMax);
   return kind === "add" || kind === "move" ? { kind, id, peer, api } : { kind, id };
 }
 

@@ -78,7 +78,8 @@ export class Findings {
 
   /** @returns the position of the last suspect, or null at the end of the list */
   #walk(list: List, cursor: string | undefined): Promise<string | null> {
-    const [pacer, survey] = [this.#pacer, this.#query];
+    const pacer = this.#pacer;
+    const survey = this.#query;
     const { reader } = pacer;
     const range = { prefix: survey.prefix, limit: examinedMax, ...(cursor !== undefined && { cursor }) };
     const states = (query: Partial<StateQuery>, find: (state: State) => Promise<FindingOut | undefined>) =>

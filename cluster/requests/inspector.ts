@@ -72,7 +72,8 @@ export class Inspector {
 
   /** @param index the applied index. @throws SlctError `overloaded` */
   async inspect(question: Question, { stale, minIndex }: Freshness, index: number): Promise<Reading<Inspection>> {
-    const [key, beganMs] = [JSON.stringify(question), this.#time.nowMs()];
+    const key = JSON.stringify(question);
+    const beganMs = this.#time.nowMs();
     const kept = this.#kept.get(key);
     if (stale && kept && beganMs < kept.untilMs && kept.reading.index >= minIndex) return kept.reading;
     if (this.#running >= runningMax) throw new SlctError("overloaded", `${runningMax} inspections run already`);
@@ -153,7 +154,8 @@ export class Inspector {
   }
 
   async #findings(pacer: Pacer, { name: prefix, cursor, limit, olderMs }: Question): Promise<FindingsOut> {
-    const [{ reader }, nowMs] = [pacer, this.#nowMs()];
+    const { reader } = pacer;
+    const nowMs = this.#nowMs();
     const workers = this.#workers.isComplete(nowMs) ? await this.#roster.list({ reader, prefix, nowMs }) : undefined;
     const page = await new Findings(this.#store, pacer, { prefix, cursor, limit, olderMs, nowMs, workers }).page();
     return { ...page, KnownSince: Math.floor(this.#traffic.chans.sinceMs), Complete: reader.isComplete };

@@ -68,7 +68,8 @@ export class Roster {
       if (cursor !== undefined) isWhole = false;
       for (const { scope: type, pending: Pending, running: Running, oldest } of types) {
         if (!reader.sees(type)) continue;
-        const [Type, state] = [typeFor(type), oldest === undefined ? undefined : reader.state(oldest)];
+        const Type = typeFor(type);
+        const state = oldest === undefined ? undefined : reader.state(oldest);
         const since = state?.status === "pending" && { OldestPendingAt: sinceOf(reader, state) };
         queues.set(Type, { Type, Pending, ...since, Running });
       }
@@ -97,7 +98,10 @@ export class Roster {
       if (demand) this.#memory.addParked(demand, nowMs);
       return { id: key, full: false };
     });
-    await search(this.#store, { ...all, status: "running" }, (state) => (this.#memory.addRunning(state, nowMs), false));
+    await search(this.#store, { ...all, status: "running" }, (state) => {
+      this.#memory.addRunning(state, nowMs);
+      return false;
+    });
     this.#isLoaded = true;
   }
 }

@@ -73,7 +73,8 @@ export function search(
   visit: (state: State, position: string) => boolean,
 ): Promise<string | undefined> {
   return withRows(store, async (rows) => {
-    let [scanned, bytes] = [0, 0];
+    let scanned = 0;
+    let bytes = 0;
     for await (const hits of hitsOf(rows, query))
       for (const hit of hits) {
         // The record can be newer than the row.
@@ -158,7 +159,9 @@ export function countTypes(
     const types: TypeCount[] = [];
     for (const scope of scopes.filter((one) => one.endsWith("/"))) {
       const count = (status: Status) => readCount(rows, rowKeys.count(anyLabel, scope, status));
-      const [pending, running, gte] = [count("pending"), count("running"), rowKeys.byTime(anyLabel, scope, "pending")];
+      const pending = count("pending");
+      const running = count("running");
+      const gte = rowKeys.byTime(anyLabel, scope, "pending");
       const [first] = pending > 0 ? await rows.keys({ gte, lt: successor(gte), reverse: false, limit: 1 }) : [];
       if (pending + running > 0) types.push({ scope, pending, running, oldest: first?.slice(gte.length + timeLength) });
     }
@@ -225,7 +228,8 @@ function rangeOf(root: string, query: StateQuery, cursor: string | undefined) {
  * says only its time, and whether it lies before or behind the rows of the prefix at that time.
  */
 function withinPrefix({ prefix, order }: StateQuery, position: string): string {
-  const [time, id] = [position.slice(0, timeLength), position.slice(timeLength)];
+  const time = position.slice(0, timeLength);
+  const id = position.slice(timeLength);
   if (order === undefined || id.startsWith(prefix)) return position;
   if (compareKeys(id, prefix) < 0) return time;
   return order === "newest" ? time + successor(prefix) : pad(Number(time) + 1);

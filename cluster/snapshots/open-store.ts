@@ -116,7 +116,8 @@ function canReplace({ log, hasOthers }: Pick<RepairOptions, "log" | "hasOthers">
 async function moveAside({ dataDir, log, hasOthers, logger }: RepairOptions, damage: Error): Promise<void> {
   if (!canReplace({ log, hasOthers })) throw damage;
   logger.warn({ event: "store.damaged", err: damage }, "the records are damaged and put aside");
-  const [store, aside] = [join(dataDir, storeName), join(dataDir, asideName)];
+  const store = join(dataDir, storeName);
+  const aside = join(dataDir, asideName);
   if (existsSync(store)) {
     await rm(aside, { recursive: true, force: true });
     await move(store, aside);

@@ -75,7 +75,8 @@ function remainder(bits: number, zeros: number): number {
 /** CRC-32C (Castagnoli), which node:zlib does not have. It takes four bytes at a time, because a start may check gigabytes. */
 function crc32c(bytes: Buffer, from: number, to: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let [c, at] = [-1, from];
+  let c = -1;
+  let at = from;
   for (; at + 4 <= to; at += 4) {
     c ^= view.getInt32(at, true);
     c = remainder(c, 3) ^ remainder(c >>> 8, 2) ^ remainder(c >>> 16, 1) ^ remainder(c >>> 24, 0);

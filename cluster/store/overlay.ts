@@ -142,7 +142,9 @@ export class Overlay {
   page(gte: string, lt: string, limit: number): [string, unknown][] {
     this.#settle(Infinity);
     this.#order();
-    const [sorted, recent, compare] = [this.#sorted, this.#recent, this.#compare];
+    const sorted = this.#sorted;
+    const recent = this.#recent;
+    const compare = this.#compare;
     const page: [string, unknown][] = [];
     let sortedAt = lowerBound(sorted, gte, compare);
     let recentAt = lowerBound(recent, gte, compare);

@@ -175,7 +175,8 @@ export class SearchIndex implements Search {
     const mark = this.#mark;
     const index = this.#source.store.appliedIndex;
     if (this.#changed.size === 0 && mark.low === index) return;
-    const [changed, filled] = [[...this.#changed], [...this.#filled]];
+    const changed = [...this.#changed];
+    const filled = [...this.#filled];
     this.#changed.clear();
     this.#filled.clear();
     mark.high = Math.max(mark.high, index);

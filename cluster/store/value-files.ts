@@ -143,7 +143,9 @@ export class ValueFiles {
 
   /** Writes the pending records, without a sync. */
   async write(): Promise<void> {
-    const [active, pending, bytes] = [this.#active, this.#pending, this.#pendingBytes];
+    const active = this.#active;
+    const pending = this.#pending;
+    const bytes = this.#pendingBytes;
     if (active === undefined) return;
     [this.#pending, this.#pendingBytes] = [[], 0];
     if (pending.length > 0) await writeAll(active.fd, pending, active.bytes - bytes);

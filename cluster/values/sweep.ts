@@ -125,7 +125,8 @@ async function judge({ folder, note, heldUpToMs }: Noted, { scanned, rule, count
   // The lost entries may name what these records do not, and somebody may still restore them.
   const newSinceMs = isSetBack(note, scanned) ? neverMs : rule.nowMs;
   const dueBeforeMs = rule.obstacle === undefined ? rule.nowMs - rule.keepMs - rule.lagMs : -Infinity;
-  const [unnamed, due] = [new Map<number, number>(), new Map<number, number>()];
+  const unnamed = new Map<number, number>();
+  const due = new Map<number, number>();
   let room = notedMax - (note?.unnamed.size ?? 0);
   const kindOf = ({ id, atMs }: ListedValue): keyof Counts => {
     if (scanned.named.has(id)) return "Needed";

@@ -73,8 +73,13 @@ export class Sweeper {
     setMaxListeners(0, signal);
     this.#parts = parts;
     this.#job = new Job({
-      ...{ name: "sweep", what: "delete unneeded large values", intervalMs: lookMs, retryMsMax: lookMs },
-      ...{ time, logger, signal },
+      name: "sweep",
+      what: "delete unneeded large values",
+      intervalMs: lookMs,
+      retryMsMax: lookMs,
+      time,
+      logger,
+      signal,
       run: () => this.#sweepIfDue().catch(refuseForStore),
     });
     this.#move = new Job({

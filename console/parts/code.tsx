@@ -1,6 +1,7 @@
 /** Selects as Go code, JSON as a tree, and requests as commands. */
 import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseOut } from "../../protocol/responses.js";
 import { isBytes, isReference } from "../../protocol/large-values.js";
 import { excerpt, membersOf } from "../data/json.js";
@@ -15,9 +16,9 @@ export type Case = CaseOut & { readonly After?: string };
 
 export function caseCode({ Op, Chan, Data, At = 0, After, Needs }: Case): ComponentChild {
   if (Needs) return `take(${Needs.map(({ Limit }) => Limit).join(", ")})`;
-  if (Op === 1) return ["<-", <Channel name={Chan} />];
-  if (Op === 2) return [<Channel name={Chan} />, ` <- ${excerpt(Data, 40)}`];
-  return Op === 3 && (After ? `<-after(${After})` : `<-at(${moment(At)})`);
+  if (Op === caseOps.recv) return ["<-", <Channel name={Chan} />];
+  if (Op === caseOps.send) return [<Channel name={Chan} />, ` <- ${excerpt(Data, 40)}`];
+  return Op === caseOps.time && (After ? `<-after(${After})` : `<-at(${moment(At)})`);
 }
 
 type SelectProps = { id?: string; cases: readonly Case[]; won: number | undefined; notes?: ComponentChild[] };
@@ -34,7 +35,7 @@ export function SelectCode({ id, cases, won, notes }: SelectProps) {
   );
   const look = (n: number) => (won === undefined ? "" : n === won ? "won" : "lost");
   const lines = cases.map((one, n) =>
-    line(one.Op === 4 ? "default" : "case ", [caseCode(one), ":"], notes?.[n], look(n)),
+    line(one.Op === caseOps.default ? "default" : "case ", [caseCode(one), ":"], notes?.[n], look(n)),
   );
   return <div class="select">{[line("select", " {", id), lines, line("", "}")]}</div>;
 }

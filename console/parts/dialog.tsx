@@ -31,7 +31,8 @@ export function showError({ message }: Error): void {
 }
 
 export function Overlay() {
-  const [asked, message] = [question.use(), toast.use()];
+  const asked = question.use();
+  const message = toast.use();
   useEffect(() => {
     const timer = setTimeout(() => toast.set(""), toastMs);
     return () => clearTimeout(timer);

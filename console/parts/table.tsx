@@ -61,7 +61,8 @@ function Page<T>(props: ListProps<T>) {
   const live = useLive((get) => readList<T>(get, source), isSeen ? pace.steady : pace.off, source);
   const { items = [], rest = [] } = live.data ?? {};
   // Under the pointer or the focus, rows change their content and keep their places, until the user acts.
-  const [shown, round] = [useRef(items), useRef(live.round)];
+  const shown = useRef(items);
+  const round = useRef(live.round);
   const fresh = new Map(items.map((item) => [keyOf(item), item]));
   const isHeld =
     shown.current.length > 0 && round.current === live.round && body.current?.matches(":hover, :focus-within");

@@ -46,7 +46,9 @@ export function RunView({ name }: { name: string }) {
 function NoRun({ id }: { id: string }) {
   const { data } = useLive((get) => get<StateOut>(statePath(id)), pace.steady);
   const isPlain = data !== undefined && !isRunData(data.Data);
-  useEffect(() => void (isPlain && location.replace(stateUrl(id))), [isPlain]);
+  useEffect(() => {
+    if (isPlain) location.replace(stateUrl(id));
+  }, [isPlain]);
   return <Head title={id} text="No run has this ID. It has not begun, or was deleted." />;
 }
 

@@ -18,7 +18,8 @@ export const mayRetry = ({ ID, Status, Problem, Codec }: RunSummaryOut) =>
 export function repairButtons(run: RunOut, of: string, record: RecordOut) {
   const { Op, Kind, Name = "", Status, Past, Problem } = record;
   if (Past || run.Codec || !mayWrite(of)) return [];
-  const [isOwn, isOperation] = [of === run.ID, /^\d/.test(Op)];
+  const isOwn = of === run.ID;
+  const isOperation = /^\d/.test(Op);
   const isOpen = ["running", "retrying", "waiting"].includes(Status);
   // An activity is named `queue.activity`.
   const isWork = Kind === "step" || (Kind === "call" && Name.includes("."));

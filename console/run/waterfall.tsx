@@ -88,7 +88,8 @@ function useFollowing() {
   const ref = useRef<HTMLDivElement>(null);
   const lastTop = useRef(0);
   useLayoutEffect(() => {
-    const [box, row] = [ref.current, ref.current?.querySelector('[aria-pressed="true"]')];
+    const box = ref.current;
+    const row = ref.current?.querySelector('[aria-pressed="true"]');
     if (!box || !row || box.scrollTop !== lastTop.current || box.matches(":focus-within")) return;
     box.scrollTop += Math.max(0, row.getBoundingClientRect().bottom - box.getBoundingClientRect().bottom);
     lastTop.current = box.scrollTop;

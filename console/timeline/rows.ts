@@ -31,7 +31,8 @@ export function rowsOf(id: string, parts: ReadonlyMap<string, Part>, nowMs: numb
     const within = (op: string, depth: number) => [...(members.get(op) ?? [])].flatMap((one) => ofOp(one, depth));
 
     function ofOp(op: string, depth: number): Row[] {
-      const [record, key] = [byOp.get(op), `${run} ${op}`];
+      const record = byOp.get(op);
+      const key = `${run} ${op}`;
       if (record) return [...ofRecord(record, { key, run, depth }), ...within(op, depth + 1)];
       const iteration = /@(\d+)$/.exec(op)?.[1];
       if (iteration === undefined && members.get(op)?.size === 1) return within(op, depth);

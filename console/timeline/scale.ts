@@ -18,7 +18,10 @@ export interface Stretch {
 const shortenedMsMin = 1000;
 const shortenedWidthMax = { each: 0.14, all: 0.5 };
 const tickWidthMin = 0.13;
-const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000];
+const second = 1000;
+const minute = 60_000;
+const hour = 3_600_000;
+const day = 86_400_000;
 const tickSteps = [
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500],
   ...[second, minute].flatMap((unit) => [1, 2, 5, 10, 30].map((n) => n * unit)),
@@ -35,7 +38,8 @@ export function scaleOf(slices: readonly Slice[]): Stretch[] {
 
   const parts: { from: number; to: number; isShortened: boolean }[] = [];
   for (const slice of slices) {
-    const [last, isShortened] = [parts.at(-1), shortened.has(slice)];
+    const last = parts.at(-1);
+    const isShortened = shortened.has(slice);
     if (last && !last.isShortened && !isShortened) last.to = slice.to;
     else parts.push({ from: slice.from, to: slice.to, isShortened });
   }

@@ -1,5 +1,6 @@
 /** Runs one select on the cluster, and shows it as code and as a request. */
 import { useEffect, useState } from "preact/hooks";
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readJson } from "../data/json.js";
 import { route, setQuery } from "../data/route.js";
@@ -14,11 +15,11 @@ const waitMs = 30_000;
 function readCase(line: string): Case {
   const [, op, rest = "", name = "", value] = /^(\S+)\s*(("(?:[^"\\]|\\.)*"|\S*)\s*(.*))$/.exec(line.trim()) ?? [];
   const Chan = name.startsWith('"') ? readJson<string>(name) : name;
-  if (op === "recv" && Chan && !value) return { Op: 1, Chan };
-  if (op === "send" && Chan) return { Op: 2, Chan, Data: readJson(value || "null") };
-  if (op === "after" && rest) return { Op: 3, After: rest };
-  if (op === "at" && Date.parse(rest)) return { Op: 3, At: Date.parse(rest) };
-  if (op === "default" && !rest) return { Op: 4 };
+  if (op === "recv" && Chan && !value) return { Op: caseOps.recv, Chan };
+  if (op === "send" && Chan) return { Op: caseOps.send, Chan, Data: readJson(value || "null") };
+  if (op === "after" && rest) return { Op: caseOps.time, After: rest };
+  if (op === "at" && Date.parse(rest)) return { Op: caseOps.time, At: Date.parse(rest) };
+  if (op === "default" && !rest) return { Op: caseOps.default };
   throw new Error(`${line} is no case. Write recv CHANNEL, send CHANNEL JSON, after 10s, at TIME, or default.`);
 }
 

@@ -1,4 +1,5 @@
 /** One state as the node stores it: why it waits, its selects, its history and its values. */
+import { caseOps } from "../../protocol/case-ops.js";
 import { isRunData } from "../../runs/format/format.js";
 import { statePath } from "../../protocol/paths.js";
 import type { SelectOut, StateOut } from "../../protocol/responses.js";
@@ -61,7 +62,8 @@ function Details({ state }: { state: StateOut }) {
 
 function code({ ID, Cases, Result }: SelectOut, why?: WhyOut) {
   const notes = Cases.map((_, n) => {
-    if (Result) return n !== Result.Case ? "withdrawn" : Result.Op === 1 ? `has ${excerpt(Result.Data)}` : "has fired";
+    if (Result)
+      return n !== Result.Case ? "withdrawn" : Result.Op === caseOps.recv ? `has ${excerpt(Result.Data)}` : "has fired";
     const { At, Routine, Place = "?", Of } = why?.Waits.find(({ Select, Case }) => Select === ID && Case === n) ?? {};
     if (At) return ["in ", <Countdown at={At} />];
     return Routine ? "always listens here" : Of && (Of === 1 ? "alone in line" : `${Place} of ${number(Of)} in line`);

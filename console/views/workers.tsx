@@ -49,7 +49,8 @@ async function readLimits(get: Get, names: readonly string[]) {
   const limits = pages
     .flatMap(({ States }) => States)
     .flatMap(({ ID, Data }): LimitRow[] => {
-      const [space, rule] = [namespaceOf(ID), ruleIn(Data)];
+      const space = namespaceOf(ID);
+      const rule = ruleIn(Data);
       if (rule === undefined) return [];
       const keys = (rule.keys ?? []).map(([key, bound]) => ({ space, rule, key, bound }));
       return [{ space, rule, bound: rule.set ?? rule.declared }, ...keys];

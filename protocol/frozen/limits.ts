@@ -70,7 +70,8 @@ export function readGateId(id: string): (LimitName & { readonly key: string | un
   const [type, kind, name = "", key] = id.split("/");
   if (type !== limitType || (kind !== "concurrency" && kind !== "rate")) return undefined;
   if (key === undefined) return { kind, name, isShared: true, isKeyed: false, key };
-  const [isShared, isKeyed] = [name.startsWith("~"), key !== noKey];
+  const isShared = name.startsWith("~");
+  const isKeyed = key !== noKey;
   return { kind, name: name.slice(isShared ? 1 : 0), isShared, isKeyed, key: isKeyed ? key : undefined };
 }
 

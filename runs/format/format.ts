@@ -17,9 +17,10 @@
  *
  * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.js";
-import { parseLabel, stepNameIn, caseOps } from "./operation.js";
+import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
 import { withSpilledValues } from "./spill.js";

@@ -4,6 +4,7 @@
  * Labels are stored, and a replay compares them, so their text never changes. They are not escaped: code that has the
  * operation uses that, and only readers of a stored journal parse.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseBody } from "../../protocol/requests.js";
 
 /** A case of a select without its value and its times. A take from a label has the list of its limits as `Chan`. */
@@ -15,8 +16,6 @@ export type Operation =
   | { readonly kind: "make" | "close"; readonly chan: string }
   | { readonly kind: "loop" | "map" | "go" | "scope" | "promise" | "chan" };
 
-/** The `Op` of each kind of case. */
-export const caseOps = { recv: 1, send: 2, time: 3, default: 4, take: 5 } as const;
 const verbs = { 1: "recv", 2: "send", 3: "time", 4: "default", 5: "take" } as const;
 
 export function labelOf(operation: Operation): string {

@@ -85,7 +85,8 @@ export function changesOf(before: Json, after: Json, path: Path = []): Change[] 
   const names = Object.keys(after);
   if (Object.keys(before).some((name, n) => names[n] !== name)) return [[path, after]];
   return names.flatMap((name): Change[] => {
-    const [inner, value] = [[...path, name], after[name] ?? null];
+    const inner = [...path, name];
+    const value = after[name] ?? null;
     return Object.hasOwn(before, name) ? changesOf(before[name] ?? null, value, inner) : [[inner, value]];
   });
 }

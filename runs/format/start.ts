@@ -2,13 +2,13 @@
  * A new run: its first data, and the state that holds it. The caller brings the ID (`runId` in protocol/names.ts) and a random seed,
  * and applies codecs to the data.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { isHistoryLink } from "./history.js";
 import { formatFor, withFacts } from "./format.js";
 import { replacedReason } from "../../protocol/frozen/limits.js";
 import { cancelChannel, namespaceOf, cancelSelect } from "../../protocol/frozen/names.js";
 import { endChannel, ownChannels } from "../../protocol/names.js";
-import { caseOps } from "./operation.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "../../protocol/requests.js";
 import { startSelect } from "./run.js";
 import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";

@@ -1,6 +1,7 @@
 /**
  * Asks a run, and waits for its answer. runs/format/ask.ts has the format.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { replyIn, endedText, notTakenText, type AskReply, type Question } from "../format/ask.js";
 import { explainBriefly } from "../views/explanation.js";
@@ -8,7 +9,6 @@ import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { replyChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "../../protocol/names.js";
 import { isHidden } from "../../protocol/large-values.js";
-import { caseOps } from "../format/operation.js";
 import { channelPath } from "../../protocol/paths.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import { isEnvelope, startSelect, wakeSelect } from "../format/run.js";

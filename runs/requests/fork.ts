@@ -188,7 +188,8 @@ async function* copiesOf(
 async function storeJournal(service: StateApi, id: string, entries: AsyncIterable<object>): Promise<string> {
   const { Lock } = await lockState(service, id, {});
   const piece: object[] = [];
-  let [Keep, length] = [0, 0];
+  let Keep = 0;
+  let length = 0;
   const store = async () => {
     const Add = piece.splice(0);
     await patchState(service, id, { Lock, Hold: true, Journal: { Keep, Add } });

@@ -48,7 +48,8 @@ export async function declareRule(
   limit: LimitName & { readonly bound: Bound },
 ): Promise<void> {
   const { kind, name, isShared, isKeyed, bound: declared } = limit;
-  const [id, defined] = [space + ruleId(limit), boundText(declared)];
+  const id = space + ruleId(limit);
+  const defined = boundText(declared);
   const next = (rule: Rule): Rule => {
     const isKept = boundText(rule.declared) === defined || rule.set?.count === 0;
     return rule.defined === defined ? rule : { ...rule, declared, defined, set: isKept ? rule.set : undefined };
@@ -118,7 +119,8 @@ async function storeForGates(service: StateApi, { ID, Version, Status }: StateOu
 function isLowered(before: Rule, after: Rule): boolean {
   const keys = [...(before.keys ?? []), ...(after.keys ?? [])].map(([key]) => keyPart(key));
   return [undefined, ...keys].some((key) => {
-    const [old, now] = [boundOf(before, key), boundOf(after, key)];
+    const old = boundOf(before, key);
+    const now = boundOf(after, key);
     return (now.count ?? Infinity) < (old.count ?? Infinity) || (now.periodMs ?? 0) > (old.periodMs ?? 0);
   });
 }
@@ -203,7 +205,8 @@ function withBound(rule: Rule, bound: Bound | undefined, key: string | undefined
 
 /** A key and its fingerprint are the same key. Clients of 0.3.0 can store a value for both, and then the first one counts. */
 function ownKeys({ keys = [] }: Rule): NonNullable<Rule["keys"]> {
-  const [texts, parts] = [keys.map(([key]) => key), keys.map(([key]) => keyPart(key))];
+  const texts = keys.map(([key]) => key);
+  const parts = keys.map(([key]) => keyPart(key));
   return keys.flatMap(([key, bound], at) =>
     parts.indexOf(keyPart(key)) < at ? [] : [[writtenPart(key, texts), bound] as const],
   );

@@ -201,7 +201,8 @@ async function countRuns(service: StateApi, query: RunQuery): Promise<Counted> {
   const total = await countStates(service, query);
   const count = (await exactCounter(service, query, total)) ?? (await indexCounter(service, query, total));
   const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);
-  const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
+  const { done, ...others } = all[0].Counts;
+  const marked = all[1].Counts;
   const owing = all[4].Counts.done > 0 ? await terminatedAndOwing(service, query) : { runs: [], cursor: null };
   const cancelled = all[2].Counts.done + Math.max(0, all[4].Counts.done - owing.runs.length);
   const terminated = all[3].Counts.done + owing.runs.length;

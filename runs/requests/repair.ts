@@ -43,7 +43,10 @@ export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effec
   const { Again = [], MaybeAgain = [], Owed = [], Warnings = [], Deleted, Dropped, isCut, ...others } = effects;
   const longest = Math.max(Again.length, MaybeAgain.length, Deleted?.length ?? 0, Dropped?.length ?? 0);
   return {
-    ...{ ID, DryRun: isDryRun, Again: Again.slice(0, listedMax), MaybeAgain: MaybeAgain.slice(0, listedMax) },
+    ID,
+    DryRun: isDryRun,
+    Again: Again.slice(0, listedMax),
+    MaybeAgain: MaybeAgain.slice(0, listedMax),
     ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
     Complete: !isCut && longest <= listedMax,
     ...others,

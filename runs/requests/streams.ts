@@ -32,7 +32,8 @@ const pageLengthMax = 1024 * 1024;
 export async function readPage(stream: Stream, { from, limit }: Range, Run: string): Promise<Omit<StreamOut, "Ended">> {
   const Values: StreamValueOut[] = [];
   const Batches: StreamBatchOut[] = [];
-  let [Next, length] = [from, 0];
+  let Next = from;
+  let length = 0;
   const page = (More: boolean) => ({ Run, Values, ...(Batches.length > 0 && { Batches }), Next, More });
   for await (const { offset, batch, characters } of batchesFrom(stream, from)) {
     const others = isEnvelope(batch) ? Values : Batches;

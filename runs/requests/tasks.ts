@@ -128,14 +128,15 @@ async function begin(
     ? await extend(service, held, attempt, { Lock, forMs: poll.leaseMs })
     : { LockUntil, LeaseMs: poll.leaseMs };
   return {
-    ...{
-      ID,
-      Activity: activity,
-      Input: input,
-      Attempt: attempt.n,
-      IdempotencyKey: idempotencyKey(task.data, { op: taskOp, is: task.is }),
-    },
-    ...{ LastDetails: attempt.details ?? null, Headers: task.data.headers ?? {}, Lock, ...lease },
+    ID,
+    Activity: activity,
+    Input: input,
+    Attempt: attempt.n,
+    IdempotencyKey: idempotencyKey(task.data, { op: taskOp, is: task.is }),
+    LastDetails: attempt.details ?? null,
+    Headers: task.data.headers ?? {},
+    Lock,
+    ...lease,
     ...(timeoutMs !== undefined && { TimeoutMs: timeoutMs }),
     ...(heartbeatMs !== undefined && { HeartbeatMs: heartbeatMs }),
     ...(isReserved && { AwaitsBegin: true }),

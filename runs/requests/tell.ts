@@ -1,6 +1,7 @@
 /**
  * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
@@ -36,7 +37,7 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   const Chan = inboxChannel(id, inbox);
   const Data = await encodeShared(service, stamped(service, message));
   // The end is the first case, so that a run that has ended gets no message.
-  const ended: CaseBody = { Op: 1, Chan: resultChannel(id) };
+  const ended: CaseBody = { Op: caseOps.recv, Chan: resultChannel(id) };
   // The sender needs no codec for the data of the run.
   const takes = (state: StateOut | undefined) => state && (isForAnyState || viewOf(state));
   const mayMake = isForAnyState || takes(await stateOf(service, id).catch(ignoring("forbidden")));
@@ -48,7 +49,7 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   const offer = async (round = 0): Promise<ResultOut | undefined> => {
     // The service keeps one set of request IDs for all selects.
     const response = await select(
-      { Cases: [ended, { Op: 2, Chan, Data }], Make },
+      { Cases: [ended, { Op: caseOps.send, Chan, Data }], Make },
       requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`),
     );
     // It also remembers the answer `ended`, but the run may have been retried since.

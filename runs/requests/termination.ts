@@ -1,6 +1,7 @@
 /**
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { hasHadWorker } from "../rules/amend.js";
 import type { CaseOut, Json, StateOut } from "../../protocol/responses.js";
 import { endOf, messageIn, replyChannelOf, type End } from "../format/end.js";
@@ -8,7 +9,6 @@ import { markLabel, withMark } from "../../protocol/labels.js";
 import { cancelChannel, cancelSelect, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { typeOf } from "../../protocol/names.js";
-import { caseOps } from "../format/operation.js";
 import { isOwedMark, owedAt } from "../format/owed.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../../protocol/requests.js";
@@ -106,7 +106,9 @@ const closesMax = 1022;
 /** The messages to an object, and the awaited tasks: those of workers up to 0.3.0 do not listen to the end of their caller. */
 async function dependents(service: StateApi, view: RunView, result: object): Promise<CloseItem[]> {
   const { state, space, ownId } = view;
-  const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
+  const awaited = state.Selects.flatMap(({ Cases, Result }) =>
+    Result ? [] : Cases.filter(({ Op }) => Op === caseOps.recv),
+  );
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
     const found = await stateOf(service, child).catch(ignoring("forbidden"));

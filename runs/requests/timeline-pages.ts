@@ -40,7 +40,8 @@ export async function entriesOf(service: StateApi, view: RunView, query: PageQue
 
   const folded = ownJournal(view) ? [] : foldedRanges(service, view);
   const shown: JournalEntry[] = [];
-  let [at, characters] = [start, 0];
+  let at = start;
+  let characters = 0;
   const isFull = () => shown.length >= limit || characters >= lengthMax;
   while (!isFull() && (isBackwards ? at > 0 : at < length)) {
     const known = folded.find(({ from, to }) => (isBackwards ? from < at && at <= to : from <= at && at < to));

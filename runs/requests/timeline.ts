@@ -31,7 +31,8 @@ export async function readTimeline(service: StateApi, id: string, query: Timelin
   const view = await loadRun(service, id);
   checkReadable(service, view);
   const { from, to, entries, length } = await entriesOf(service, view, query);
-  const [isFirst, isLast] = [from === 0, to >= length];
+  const isFirst = from === 0;
+  const isLast = to >= length;
   const { summary, stuck, ...known } = await surveyOf(service, view);
   const unread = isLast ? await unreadOf(service, id) : [];
   const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, view)) : view, {

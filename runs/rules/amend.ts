@@ -1,10 +1,11 @@
 /**
  * Decides how a repair changes the steps of an open run, while all its waits go on. runs/requests/repair.ts makes the write.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { SelectOut, StateOut } from "../../protocol/responses.js";
 import { packRetries, unpackRetries } from "../format/failed-steps.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { caseOps, labelOf } from "../format/operation.js";
+import { labelOf } from "../format/operation.js";
 import type { PatchBody, SelectBody } from "../../protocol/requests.js";
 import { retrySelect, type Begun, type LeaseDetails, type LeaseStep, type StoredData } from "../format/run.js";
 

@@ -5,13 +5,13 @@
  * The starter has predicted what the definition says, and this corrects it. The take stands in the select that starts the run or
  * its next attempt. So the journal knows nothing of limits, and they can change without a new version.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseOut, PlaceOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import { factsOf, readData, withFacts } from "../format/format.js";
 import { readGateId, readQueueChannel, readRuleId, replacedReason, ruleId } from "../../protocol/frozen/limits.js";
 import type { Ticket } from "../../protocol/limits.js";
 import { cancelChannel, isPassOf, splitId, cancelSelect } from "../../protocol/frozen/names.js";
 import { writtenPart } from "../../protocol/names.js";
-import { caseOps } from "../format/operation.js";
 import type { NeedBody, PatchBody, SelectBody, RunNeed } from "../../protocol/requests.js";
 import { prioritySelect, readRetrySelect, startSelect, taskOp } from "../format/run.js";
 import type { LeaseDetails, Queued, StoredData } from "../format/run.js";

@@ -4,6 +4,7 @@
  * The code of every task is the same, one step (sdk/library/activity.ts). So a node needs no interpreter to serve it to a
  * worker in another language, and it stores what the interpreter would: either kind of worker can go on with the task.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, ResultOut, StateOut } from "../../protocol/responses.js";
 import {
   attemptsMade,
@@ -17,7 +18,7 @@ import {
 import { durationText, parseDuration } from "../../protocol/duration.js";
 import { endOf, endStatusOf } from "../format/end.js";
 import { factsOf, withFacts, readAs, readData, writeStepNotes } from "../format/format.js";
-import { labelOf, caseOps } from "../format/operation.js";
+import { labelOf } from "../format/operation.js";
 import { exhaustedReason } from "../format/pauses.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";

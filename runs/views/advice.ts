@@ -230,7 +230,8 @@ function forWait(id: string, wait: ChannelWait): Action {
 
 /** The action that completes this case of the state `id`. */
 function serve(id: string, { Op, Chan: chan }: Pick<ChannelWait, "Op" | "Chan">, names: Situation["names"]): Action {
-  const [owner, request] = [ownerOf(chan), requestNameIn(chan, names)];
+  const owner = ownerOf(chan);
+  const request = requestNameIn(chan, names);
   if (owner !== undefined && request !== undefined)
     return Op === "recv" ? { kind: "ask", id: owner, name: request } : { kind: "explain", id: owner };
   if (Op === "recv" && isInboxOf(id, chan)) return { kind: "tell", id, inbox: inboxName(id, chan, names), chan };

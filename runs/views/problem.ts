@@ -127,7 +127,8 @@ function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: 
 function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   const { ID, Status, Callback, Results, UpdatedAt } = state;
   if (workers === undefined || Callback || (Status !== "pending" && Status !== "running")) return undefined;
-  const [type, Since] = [typeOf(ID), Results?.[0]?.At ?? UpdatedAt];
+  const type = typeOf(ID);
+  const Since = Results?.[0]?.At ?? UpdatedAt;
   const covers = ({ Type }: { readonly Type: string }) =>
     Type.endsWith("*") ? ID.startsWith(Type.slice(0, -1)) : Type === type;
   const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(covers) : []));

@@ -4,6 +4,7 @@
  * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
  * and gives them with their namespace.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { notTakenText } from "../format/ask.js";
 import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.js";
@@ -11,7 +12,7 @@ import { itemsOut } from "../format/maps.js";
 import { replyKeyIn } from "../format/ask.js";
 import { resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
 import { hiddenSignalsOf, inboxName, isReplyOf, isInboxOf, requestNameIn, typeOf } from "../../protocol/names.js";
-import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "../format/operation.js";
+import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.js";
 import { owedBy } from "../format/owed.js";
 import { storedSignalOf, marks, readPlaceName } from "../format/run.js";
 import { withTry } from "../format/attempts.js";

@@ -35,7 +35,8 @@ export function viewOf(state: StateOut, data: unknown = state.Data): RunView | u
   if (isEnvelope(data))
     return { ...where, run: undefined, done: undefined, codec: data.codec, status: statusOf(state) };
   if (!isRunData(data) || !isWellFormed(data)) return undefined;
-  const [kept, done] = [runOf(data), "result" in data ? data : undefined];
+  const kept = runOf(data);
+  const done = "result" in data ? data : undefined;
   const codec = isEnvelope(kept) ? kept.codec : undefined;
   return {
     ...where,
@@ -83,13 +84,18 @@ export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefin
   const Labels = withoutMark(state.Labels);
   const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers });
   return {
-    ...{ ID, Type: typeOf(ID), Status: status },
+    ID,
+    Type: typeOf(ID),
+    Status: status,
     ...(CodeVersion && { CodeVersion }),
     ...(Activity !== undefined && { Activity }),
     ...(run?.parent !== undefined && { Parent: space + run.parent }),
     ...(Object.keys(Labels).length > 0 && { Labels }),
     ...(Priority !== undefined && { Priority }),
-    ...{ CreatedAt, UpdatedAt, ...(isEnd(status) && { EndedAt: UpdatedAt }), Version },
+    CreatedAt,
+    UpdatedAt,
+    ...(isEnd(status) && { EndedAt: UpdatedAt }),
+    Version,
     ...(done && "error" in done.result && { Error: errorOut(shortError(done.result.error)) }),
     ...(Problem && { Problem }),
     ...(status === "paused" && PausedReason !== undefined && { PausedReason }),

@@ -143,7 +143,8 @@ export function slicesOf(pieces: readonly Piece[]): Slice[] {
   });
   changes.sort((a, b) => a.at - b.at);
   const slices: Slice[] = [];
-  let [working, queued] = [0, 0];
+  let working = 0;
+  let queued = 0;
   for (const [n, { at, work, queue }] of changes.entries()) {
     [working, queued] = [working + work, queued + queue];
     const to = changes[n + 1]?.at ?? at;

@@ -1,6 +1,7 @@
 /**
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, SelectOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
@@ -90,7 +91,8 @@ export function timelineOf(view: RunView, page: Page): Omit<TimelineOut, "Cursor
   });
   const Missing = run === undefined ? (["steps"] as const) : entries.some(lacksTime) && (["times"] as const);
   return {
-    ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, view, page)) },
+    ID: state.ID,
+    Records: drafts.map((draft) => finished(draft, view, page)),
     ...(Totals.length > 0 && { Totals }),
     ...(Missing && { Missing }),
     Version: state.Version,
@@ -192,7 +194,10 @@ function repairsOf({ run }: RunView, { repairs = [] }: Page): Draft[] {
     ...(what === "retry" ? { Kind: "retry" } : { Kind: "repair", Name: what }),
     Status: "completed",
     ...instant(t),
-    ...{ By: by, Reason: reason, Step: step, CodeVersion: version },
+    By: by,
+    Reason: reason,
+    Step: step,
+    CodeVersion: version,
     Error: error && errorOut(error),
   }));
 }
@@ -243,7 +248,8 @@ function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined
   const ops = new Set([...Object.keys(run.retries ?? {}), ...begun.keys()]);
   for (const { op } of ended) ops.delete(op);
   const steps = [...ops].map((Op): Draft => {
-    const [retry, attempt] = [run.retries?.[Op], begun.get(Op)];
+    const retry = run.retries?.[Op];
+    const attempt = begun.get(Op);
     const step = { Op, Kind: "step" as const, Name: stepNameIn((attempt ?? retry)?.is ?? "") };
     const tries = retry && (retry.tries ?? [{ n: attemptsMade(retry), error: retry.error }]);
     const attempts = attemptsOf({ ...(attempt ?? tries?.at(-1)), ...(tries && { tries }) });
@@ -292,7 +298,7 @@ function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
     ? heldSignals(ownId, run, view.done)
     : [...(run?.unfinished ?? []), ...(run?.received ?? [])];
   const received = held.flatMap(({ Op, Chan, Data, Select }): Draft[] => {
-    if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];
+    if (Op !== caseOps.recv || !isInboxOf(ownId, String(Chan))) return [];
     const message = openWait(`unread.${Select}`, [{ Op, Chan }], view);
     return [{ ...message, Status: "unread", ...storedSignalOut(storedSignalOf(Data)) }];
   });
@@ -309,7 +315,7 @@ export function casesOf({ Cases }: SelectOut, { space }: Pick<RunView, "space">)
 }
 
 function dueOf({ Cases }: SelectOut): number | undefined {
-  const times = Cases.flatMap(({ Op, At }) => (Op === 3 && At !== undefined ? At : []));
+  const times = Cases.flatMap(({ Op, At }) => (Op === caseOps.time && At !== undefined ? At : []));
   return times.length > 0 ? Math.min(...times) : undefined;
 }
 
@@ -349,7 +355,11 @@ function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | 
   const isMarked =
     problem?.Op === Op || (Kind === "call" && problem?.Op === Op.replace(/\d+$/, (n) => `${Number(n) + 1}`));
   const record = {
-    ...{ Op, Kind, Name, Status, ...others },
+    Op,
+    Kind,
+    Name,
+    Status,
+    ...others,
     // The name of a token has no slash, and no namespace.
     From: From?.includes("/") ? space + From : From,
     ...(values === "none" ? { Cut: undefined } : values === "full" ? { Output } : cutValue(Output)),

@@ -1,10 +1,10 @@
 /**
  * The signals that a run has not read: those in its inboxes, and those that had left them when the run ended.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { replyKeyIn } from "../format/ask.js";
 import { isInboxOf } from "../../protocol/names.js";
-import { caseOps } from "../format/operation.js";
 import type { DoneData, StoredData } from "../format/run.js";
 
 /** The signals among these results. @param id without its namespace, as in the results */

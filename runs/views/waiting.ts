@@ -1,13 +1,13 @@
 /**
  * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseOut, SelectOut, StateOut } from "../../protocol/responses.js";
 import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
 import { gateChannel, isOfLimit, readGateId, readQueueChannel, readRuleId } from "../../protocol/frozen/limits.js";
 import { resultOwner, splitId } from "../../protocol/frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
-import { caseOps } from "../format/operation.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
 

@@ -52,7 +52,9 @@ function namesOf(list: unknown, name: string, countMax: number): string[] | unde
 async function readJson({ body }: Request, hasStore: () => Promise<boolean>): Promise<unknown> {
   const reader = (body as ReadableStream<Uint8Array> | null)?.getReader();
   const decoder = new TextDecoder();
-  let [text, bytes, bytesMax] = ["", 0, inlineBytesMax];
+  let text = "";
+  let bytes = 0;
+  let bytesMax = inlineBytesMax;
   for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
     bytes += read.value.length;
     if (bytes > bytesMax && (await hasStore())) bytesMax = bodyBytesMax;

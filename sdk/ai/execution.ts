@@ -41,7 +41,8 @@ export async function execute(tool: Tool, asked: Asked, step: StepContext): Prom
   const toolMs = limitMs(options, call.toolName);
   const { stream } = streamText<ToolSet>({
     ...toolSettingsOf(options),
-    ...{ model: repeating(asked), telemetry: withoutModelCalls(options.telemetry) },
+    model: repeating(asked),
+    telemetry: withoutModelCalls(options.telemetry),
     ...contextsOf(setting),
     ...(sandbox && { experimental_sandbox: sandbox }),
     ...(toolMs !== undefined && { timeout: { toolMs } }),
@@ -136,7 +137,10 @@ function repeating({ answer, call }: Asked): LanguageModel {
     outputTokens: { total: 0, text: 0, reasoning: 0 },
   };
   return {
-    ...{ specificationVersion: "v4", provider: "slct", modelId: "tool-call", supportedUrls: {} },
+    specificationVersion: "v4",
+    provider: "slct",
+    modelId: "tool-call",
+    supportedUrls: {},
     doGenerate: () => Promise.reject(new Error("this model only streams")),
     doStream: () => {
       const stream = new ReadableStream({

@@ -74,7 +74,10 @@ async function streamAnswer(
   };
   const result = streamText({
     ...settingsOf(options),
-    ...{ model, abortSignal, maxRetries: 0, messages },
+    model,
+    abortSignal,
+    maxRetries: 0,
+    messages,
     ...contextsOf(start),
     ...(instructions !== undefined && { instructions }),
     ...(options.prepareStep && { prepareStep }),
@@ -91,7 +94,10 @@ async function streamAnswer(
   const calls = callsOf(last, tools, shownIds);
   const content = contentOf(last, calls);
   const answer: ModelAnswer = {
-    ...{ usage: usageOf(last.usage), finishReason, content, calls },
+    usage: usageOf(last.usage),
+    finishReason,
+    content,
+    calls,
     ...(awaitsProvider(round, content) && { isDeferred: true }),
     ...(output && calls.length === 0 && finishReason === "stop" && { output: await result.output }),
     ...(prepared && { prepared, report: reportOf(last) }),
@@ -160,9 +166,12 @@ function awaitsProvider({ options: { tools = {} }, past }: Round, content: Model
 
 function usageOf(usage: LanguageModelUsage): AgentUsage {
   const { inputTokens = 0, outputTokens = 0, totalTokens = inputTokens + outputTokens } = usage;
-  const [{ cacheReadTokens }, { reasoningTokens }] = [usage.inputTokenDetails, usage.outputTokenDetails];
+  const { cacheReadTokens } = usage.inputTokenDetails;
+  const { reasoningTokens } = usage.outputTokenDetails;
   return {
-    ...{ inputTokens, outputTokens, totalTokens },
+    inputTokens,
+    outputTokens,
+    totalTokens,
     ...(cacheReadTokens ? { cacheReadTokens } : {}),
     ...(reasoningTokens ? { reasoningTokens } : {}),
   };

@@ -34,7 +34,9 @@ const crampedBytesMax = 2 * 1024 * 1024;
 const answersBytesMax = valueBytesMax - 8 * 1024 * 1024;
 
 /** A request may have one JSON value for each 6 characters, and 64 levels. */
-const [partValuesMax, charactersOfValue, partDepthMax] = [1000, 6, 50];
+const partValuesMax = 1000;
+const charactersOfValue = 6;
+const partDepthMax = 50;
 
 /** Starts a turn, once for each name. */
 export async function ask(chat: Chat, post: Ask): Promise<void> {

@@ -34,9 +34,16 @@ export async function startOf(round: Round): Promise<Start> {
   const instructions = options.instructions ?? options.system;
   const messages = withUrls(await forModel(chat, tools));
   let start: Start = {
-    ...{ model, steps: [], stepNumber: 0, responseMessages: [] },
-    ...{ instructions, initialInstructions: instructions, messages, initialMessages: messages },
-    ...{ toolsContext: options.toolsContext ?? {}, runtimeContext: options.runtimeContext ?? {} },
+    model,
+    steps: [],
+    stepNumber: 0,
+    responseMessages: [],
+    instructions,
+    initialInstructions: instructions,
+    messages,
+    initialMessages: messages,
+    toolsContext: options.toolsContext ?? {},
+    runtimeContext: options.runtimeContext ?? {},
     ...(sandbox && { experimental_sandbox: sandbox }),
   };
   for (const one of past) {

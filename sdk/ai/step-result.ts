@@ -33,7 +33,13 @@ export function stepResultOf(
   const textOf = (type: "text" | "reasoning") => content.map((part) => (part.type === type ? part.text : "")).join("");
   return {
     ...report,
-    ...{ stepNumber, toolsContext, runtimeContext, content, reasoning, toolCalls, toolResults },
+    stepNumber,
+    toolsContext,
+    runtimeContext,
+    content,
+    reasoning,
+    toolCalls,
+    toolResults,
     finishReason: answer.finishReason,
     text: textOf("text"),
     reasoningText: textOf("reasoning") || undefined,
@@ -52,8 +58,12 @@ function emptyReport({ usage }: ModelAnswer): Report {
   const { cacheReadTokens, reasoningTokens, ...totals } = usage;
   const details = { inputTokenDetails: { cacheReadTokens }, outputTokenDetails: { reasoningTokens } };
   return {
-    ...{ callId: "", model: { provider: "", modelId: "" }, sources: [] },
-    ...{ rawFinishReason: undefined, warnings: undefined, providerMetadata: undefined },
+    callId: "",
+    model: { provider: "", modelId: "" },
+    sources: [],
+    rawFinishReason: undefined,
+    warnings: undefined,
+    providerMetadata: undefined,
     usage: { ...totals, ...details } as LanguageModelUsage,
     performance: { toolExecutionMs: {} } as Step["performance"],
     response: { id: "", modelId: "", timestamp: new Date(0).toISOString() },

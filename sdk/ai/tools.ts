@@ -123,7 +123,8 @@ function toolOf({ round, call }: Asked): Tool | undefined {
 function begin(p: OwnContext, asked: Asked): PromiseLike<unknown> | undefined {
   const { options } = asked.round;
   const { toolName, input, isOpen } = asked.call;
-  const [tool, recorded] = [toolOf(asked), p.recorded()];
+  const tool = toolOf(asked);
+  const recorded = p.recorded();
   const asStep = () => {
     const policy = { retry: noRetry, ...options.toolSteps?.[toolName] };
     return p.step(agentSteps.tool + toolName, (step) => runTool(asked, step), policy);
@@ -180,7 +181,8 @@ async function modelOutputOf(p: OwnContext, asked: Asked, output: unknown): Prom
 }
 
 async function converted(asked: Asked, stored: unknown): Promise<ModelOutput> {
-  const [tool, { call }] = [toolOf(asked), asked];
+  const tool = toolOf(asked);
+  const { call } = asked;
   if (tool?.toModelOutput === undefined) return asItIs(stored);
   const input = call.isLossy ? await inputFor(tool, call) : call.input;
   const made = await tool.toModelOutput({ toolCallId: call.toolCallId, input, output: withBytes(stored, asBuffer) });

@@ -119,7 +119,8 @@ export async function turnsOf(chat: Chat, labels = {}): Promise<Turn[]> {
   for (let page = {}; ;) {
     const { Runs, Cursor } = await client.listRuns({ prefix, labels, limit: turnsMax, signal, ...page });
     for (const { ID, Labels, Status } of Runs) {
-      const [name, rest] = [Labels?.["turn"], ID.slice(ID.indexOf(prefix) + prefix.length)];
+      const name = Labels?.["turn"];
+      const rest = ID.slice(ID.indexOf(prefix) + prefix.length);
       if (name === undefined || !/^\d+$/.test(rest)) continue;
       const number = Number(rest);
       const approvalSuffix = number === 1 ? "" : `~${number}`;

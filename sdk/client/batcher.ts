@@ -126,7 +126,8 @@ export class Batcher {
     // Fake timers leave this one alone.
     const cutoff = Cutoff.by(AbortSignal.timeout(probeMs * 0.75));
     const passes = await new Promise<boolean>((resolve) => {
-      const [onLines, onEnd] = [() => resolve(true), () => resolve(false)];
+      const onLines = () => resolve(true);
+      const onEnd = () => resolve(false);
       const probe = { method: "POST", headers: sharedHeaders(sent), body: '{"Requests":[]}', cutoff, onLines };
       this.#shared(this.#endpoint + linesPath, probe).then(onEnd, onEnd);
     });

@@ -1,9 +1,9 @@
 /**
  * Applies the codecs of a client to the values that it sends to channels and receives from them.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { isEncodedChannelValue } from "../../protocol/encoded-values.js";
-import { caseOps } from "../../runs/format/operation.js";
 import type { Case } from "../values/cases.js";
 import { codecForAll, type Codecs } from "../values/codec.js";
 import { decodeValues, encodeSent } from "../values/encoded-values.js";

@@ -71,12 +71,20 @@ const statuses = ["waiting", "pending", "running", "done", "failed", "paused"];
 const order = oneOf("id", "oldest", "newest");
 const states: KindsOf<ListStatesOptions> = {
   ...filter,
-  ...{ status: oneOf(...statuses, "open"), chan: text, order, counts: flag, data: flag },
+  status: oneOf(...statuses, "open"),
+  chan: text,
+  order,
+  counts: flag,
+  data: flag,
   ...page,
 };
 const result: KindsOf<ResultOptions> = { wait: duration, ...read };
 const start: KindsOf<StartOptions> = {
-  ...{ id: text, ifEnded: oneOf("restart"), callback: text, request: anything, signal: record },
+  id: text,
+  ifEnded: oneOf("restart"),
+  callback: text,
+  request: anything,
+  signal: record,
   ...runKinds,
 };
 const get: KindsOf<GetOptions> = { until: oneOf(...statuses, "ended"), after: whole, journal: flag, ...result };
@@ -100,7 +108,10 @@ const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
 const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
 const startAndTell: KindsOf<StartAndTellOptions> = {
-  ...{ id: text, ifEnded: oneOf("restart"), callback: text, requestId: text },
+  id: text,
+  ifEnded: oneOf("restart"),
+  callback: text,
+  requestId: text,
   ...runKinds,
   ...call,
 };
@@ -312,7 +323,10 @@ function actionOf(where: string, action: unknown, options: unknown, which: unkno
 function limitOf(where: string, name: unknown, _: unknown, values: unknown): unknown {
   const value = kind("a number, a text or null", (one) => one === null || typeof one === "number" || text.fits(one));
   const kinds: KindsOf<LimitValues> = {
-    ...{ concurrency: value, rate: value, keyed: flag, hold: kind("null", (one) => one === null) },
+    concurrency: value,
+    rate: value,
+    keyed: flag,
+    hold: kind("null", (one) => one === null),
     ...withValues({ key: anyText }, Object(values) as object),
   };
   refuseAny(where, [...problemsOf({ name }, { name: required(text) }), ...problemsOf(values ?? null, kinds)]);

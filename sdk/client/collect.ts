@@ -28,7 +28,10 @@ export function collectCalls({ calls }: Access) {
      */
     async collect(name: string, { signal, onProgress }: CollectOptions = {}): Promise<number> {
       const options = signal === undefined ? {} : { signal };
-      let [owner, isGone, looked, deleted] = ["", false, 0, 0];
+      let owner = "";
+      let isGone = false;
+      let looked = 0;
+      let deleted = 0;
       const channels = calls.channels({ prefix: prefixOf(name), limit: pageMax, ...options });
       for await (const { Chan, Senders, Receivers, Values, Owners } of channels) {
         looked += 1;

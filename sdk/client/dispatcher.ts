@@ -157,7 +157,8 @@ function headersOf(raw: Parameters<Handler["onHeaders"]>[1]): Map<string, string
   const headers = new Map<string, string>();
   for (let at = 0; at < raw.length; at += 2) {
     const name = String(raw[at]).toLowerCase();
-    const [before, value] = [headers.get(name), String(raw[at + 1])];
+    const before = headers.get(name);
+    const value = String(raw[at + 1]);
     // Repeated headers are joined, as `fetch` does it.
     headers.set(name, before === undefined ? value : `${before}, ${value}`);
   }

@@ -4,9 +4,9 @@
  * Only a state can hold a place, so a select with a take makes one, and keeps its lock. If the program dies, the lease runs out and
  * the state is paused. That revokes the place: no commit has confirmed it, because it came after the hand-out.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { parseBound } from "../../protocol/limits.js";
-import { caseOps } from "../../runs/format/operation.js";
 import type { BoundBody, CaseBody, LimitBody } from "../../protocol/requests.js";
 import { readSelected, type Cases, type Selected } from "../values/cases.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";

@@ -237,7 +237,8 @@ function promises(access: Access) {
      * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
      */
     async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
-      const [what, coding] = ["the value of a promise", codingOf(access, options)];
+      const what = "the value of a promise";
+      const coding = codingOf(access, options);
       const stored = store(value, what);
       await checkUpload(access, { id: promise, value: stored.value, needsAll: true }, options);
       await sending(what, stored.value, async () =>

@@ -2,9 +2,10 @@
  * New code may add cases to a select that the run has reached. An open select is then replaced, and its timers keep their times.
  * A select that has fired gives the code the same case as before, at its new position.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
-import { caseOps, labelOfCase, parseLabel, type CaseShape } from "../../runs/format/operation.js";
+import { labelOfCase, parseLabel, type CaseShape } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./earlier.js";

@@ -3,6 +3,7 @@
  *
  * When the code has thrown, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
 import type { WaitEntry } from "../../runs/format/format.js";
 import { readAs, readEntry } from "../../runs/format/format.js";
@@ -239,11 +240,11 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
   const { Select, Op, Ok, Chan } = result;
   if (isStranded(run, result)) {
     run.unstored.handled.add(Select);
-    if (Op === 1 || thrownBy(run)) takeover.keep(result);
+    if (Op === caseOps.recv || thrownBy(run)) takeover.keep(result);
   } else if (isOver(run)) {
     // The run has ended without this result. A signal in it is unread.
     const isNew = registered.delete(Select) && journal.get(Select) === undefined && !journal.isPast(Select, loops);
-    if (isNew && Op === 1 && Ok && isInboxOf(origin.id, String(Chan))) takeover.keep(result);
+    if (isNew && Op === caseOps.recv && Ok && isInboxOf(origin.id, String(Chan))) takeover.keep(result);
   } else if (!decidesAgain(run, result)) return record(run, resultForCode(run, result));
   return undefined;
 }
@@ -253,7 +254,7 @@ export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boole
   if (!run.unstored.cancels.has(Select) || run.unstored.handled.has(Select) || !Ok || Op > 2) return false;
   if (thrownBy(run) !== undefined && !isCancelled(run)) return true;
   // A private channel may end with the branch that has waited there.
-  return Op === 1 && (!isPrivateTo(run.origin.id, String(Chan)) || run.unstored.interrupted.has(Select));
+  return Op === caseOps.recv && (!isPrivateTo(run.origin.id, String(Chan)) || run.unstored.interrupted.has(Select));
 }
 
 /** Makes an entry of a result, unless the journal has one or the code no longer waits for it. */
@@ -271,7 +272,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
     const isKnown = journal.isPast(op, loops) || isWaiting(run, op) || run.unstored.handled.has(op);
     return isKnown ? undefined : { kind: "mismatch", mismatch: { op, recorded: "a result" } };
   }
-  const isStoredSignal = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
+  const isStoredSignal = result.Op === caseOps.recv && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
   const given = isStoredSignal ? { ...result, Data: storedSignalOf(result.Data) as unknown as Json } : result;
   const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);

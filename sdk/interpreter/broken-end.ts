@@ -5,11 +5,11 @@
  * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may have had
  * something to undo, the run owes that, and a retry with corrected code does it.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { endOf } from "../../runs/format/end.js";
 import { factsOf, readAs, writeEndedRun } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { marks, startSelect, type JournalEntry, type RunningData, type WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { interruptionError } from "../../runs/format/start.js";

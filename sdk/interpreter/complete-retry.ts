@@ -4,10 +4,11 @@
  * The code runs as a probe: without effects, and with no answer where it had failed. What it still asks for did not depend
  * on the failure, and stays. So finished work of other threads is not done again.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
-import { caseOps, labelOf, nameIn, namesChannel, parseLabel } from "../../runs/format/operation.js";
+import { labelOf, nameIn, namesChannel, parseLabel } from "../../runs/format/operation.js";
 import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
 import { inOrder, valuesIn } from "../../runs/rules/rewind/values.js";

@@ -9,9 +9,9 @@
  *
  * A timer never waits for a step, because it may be the timeout of that step.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";

@@ -74,7 +74,8 @@ export type Input =
 export function step(run: Run, input: Input): void {
   switch (input.kind) {
     case "time":
-      return void (run.clockMs = Math.round(input.nowMs));
+      run.clockMs = Math.round(input.nowMs);
+      return;
     case "handedOut":
       run.skewMs = input.skewMs ?? 0;
       return void Object.assign(run.selectCount, { count: input.selects, delivered: input.results });
@@ -82,26 +83,31 @@ export function step(run: Run, input: Input): void {
       return addResults(run, input);
     case "attemptEnded": {
       const entry = endAttempt(run, input);
-      return void (entry && run.agenda.push({ kind: "stepEnded", entry }));
+      if (entry) run.agenda.push({ kind: "stepEnded", entry });
+      return;
     }
     case "stored":
       return stored(run, input.commit);
     case "paused":
       return beginRounds(run, input.afterMs);
     case "keepSelect":
-      return void (run.selectCount.count += 1);
+      run.selectCount.count += 1;
+      return;
     case "notStored":
-      return void (run.refusals = { ...run.refusals, isTooMuch: isLasting(input.error) });
+      run.refusals = { ...run.refusals, isTooMuch: isLasting(input.error) };
+      return;
     case "hasJournals":
       return needsJournal(run) ? run.journal.moveApart() : undefined;
     case "hasNewForm":
-      return void (run.needsNewWorker = true);
+      run.needsNewWorker = true;
+      return;
     case "childSeen":
       return noteOwner(run, input.id, input.isForeign);
     case "accepted":
       return accepted(run, input.op, input.input);
     case "checked":
-      return void (run.unstored.mustCommit ||= !run.isReplay);
+      run.unstored.mustCommit ||= !run.isReplay;
+      return;
     case "threw":
       // What the function has left behind, for example in Promise.all, does not know what the function knew.
       if (input.isMain) run.main.branch.knowsOfEnd = false;
@@ -113,15 +119,19 @@ export function step(run: Run, input: Input): void {
         run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run), isInReplay: run.isReplay };
       return;
     case "owed":
-      return void (run.owed ??= { error: input.error });
+      run.owed ??= { error: input.error };
+      return;
     case "deferred":
       return deferred(run);
     case "valueRefused":
-      return void (run.hasRefusedValue ||= !isRecorded(run));
+      run.hasRefusedValue ||= !isRecorded(run);
+      return;
     case "noRetry":
-      return void (run.keeps = run.keeps === "all" ? "timeline" : run.keeps);
+      run.keeps = run.keeps === "all" ? "timeline" : run.keeps;
+      return;
     case "keepNothing":
-      return void (run.keeps = "nothing");
+      run.keeps = "nothing";
+      return;
     case "keepLess":
       return run.journal.replace(input.entry);
     case "joinPortions":
@@ -225,7 +235,10 @@ function accepted(run: Run, op: string | undefined, input: StoredInput | undefin
 }
 
 function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { causes: readonly string[] }): void {
-  if (hasLegacyCompensation(run)) return void (run.phase = { is: "legacyCompensation", causes });
+  if (hasLegacyCompensation(run)) {
+    run.phase = { is: "legacyCompensation", causes };
+    return;
+  }
   releaseEffects(run);
   mark(run, marks.failed, { ...callsOf(run), ...(causes.length > 0 && { causes }) });
   run.phase = { is: "stopping", causes };

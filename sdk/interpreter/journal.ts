@@ -1,10 +1,10 @@
 /**
  * The journal of a run in memory, and its entries for the results of selects.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { SlctError } from "../values/errors.js";
 import { sharedLength, readAs } from "../../runs/format/format.js";
-import { caseOps } from "../../runs/format/operation.js";
 import type { JournalChange, JournalEntry } from "../../runs/format/run.js";
 
 /** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */

@@ -211,7 +211,8 @@ export function leaveLoop(scope: Scope): void {
 }
 
 function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readonly string[]): FailedIteration {
-  const [frame, inside] = [run.loops.get(loop) as LoopFrame, `${path}.`];
+  const frame = run.loops.get(loop) as LoopFrame;
+  const inside = `${path}.`;
   const causes = thrown.length > 0 && { causes: thrown };
   const { effects } = run.unstored;
   const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));

@@ -4,8 +4,8 @@
  * The notes travel in the commits that happen anyway, and a replay needs none of them. With
  * `keep: "result"` a run keeps only its parent, its children, the names of its inboxes, the steps that run, and when some selects began.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { hiddenSignalsOf } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { storedPast, withPast } from "../../runs/format/past.js";
 import { present } from "../../protocol/frozen/present.js";
 import { abortedMax, begunMax, taskOf } from "../../runs/format/run.js";
@@ -75,7 +75,8 @@ export function attemptOf({ retries }: Run, op: string): number {
 }
 
 function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
-  const [w, n] = [run.origin.worker, attemptOf(run, op)];
+  const w = run.origin.worker;
+  const n = attemptOf(run, op);
   return present({ w, n: n > 1 ? n : undefined });
 }
 

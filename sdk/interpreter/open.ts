@@ -2,6 +2,7 @@
  * The operations of a run that have no answer yet. A run can have tens of thousands, so a commit must not go through all of
  * them: this class keeps the groups that the interpreter asks for.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { HostedCall, LoopFrame } from "../../runs/format/run.js";
@@ -171,5 +172,7 @@ export function isAtMostOnce({ policy }: OpenStep): boolean {
  */
 export function isCall(cases: readonly CaseBody[]): boolean {
   const [first, ...others] = cases;
-  return first?.Op === 1 && resultOwner(first.Chan) !== undefined && others.every(({ At }) => At !== undefined);
+  return (
+    first?.Op === caseOps.recv && resultOwner(first.Chan) !== undefined && others.every(({ At }) => At !== undefined)
+  );
 }

@@ -4,10 +4,11 @@
  * An operation is new, open at the service, or recorded in the journal. If it is recorded, the code must ask for the
  * same as then. `p` calls these functions within a turn, because it needs their answers at once.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { readAs } from "../../runs/format/format.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
-import { caseOps, labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/format/operation.js";
+import { labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/format/operation.js";
 import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";

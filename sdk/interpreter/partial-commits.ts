@@ -5,9 +5,9 @@
  * goes on. The worker then stores these portions in their order, and keeps the lock until the last commit. If it dies between
  * two, the next worker replays the journal, and the code makes the rest again. Nothing waits and no step begins before that.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { lostEntry } from "../../runs/format/attempts.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { dataOf } from "./data.js";
 import {
   isBuiltIn,

@@ -9,8 +9,8 @@
  * lost → new → used → spent          a step has begun with a used place, and the rates have counted a spent one
  * ```
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { readAs } from "../../runs/format/format.js";
-import { caseOps } from "../../runs/format/operation.js";
 import type { CaseBody, PatchBody, SelectBody } from "../../protocol/requests.js";
 import { placeName, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import type { Open } from "./open.js";

@@ -1,6 +1,7 @@
 /**
  * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { replyChannelFor, replyKeyIn } from "../../runs/format/ask.js";
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
 import { deletedResult, messageIn, replyChannelOf } from "../../runs/format/end.js";
@@ -16,7 +17,6 @@ import {
   ownChannels,
   requestNameIn,
 } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../../runs/format/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../runs/format/run.js";

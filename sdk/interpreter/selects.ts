@@ -4,6 +4,7 @@
  * The others stay in a queue until there is room. Waits on channels go first, because a sender must be able to meet them. Then
  * come the timers of failed steps, and last the waits for children, whose results are never lost.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { wholeSecond } from "../../runs/format/failed-steps.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import { postponedResults, selectsForLost, waitsForPlace } from "./lost-places.js";
@@ -91,7 +92,7 @@ export function newSelects(run: Run): SelectBody[] {
 
 function timerSelect({ retries, turns }: Run, ID: string, { time, turn, dueAt }: Timer): SelectBody {
   const isExact = turn === turns && retries.size <= exactTimersMax;
-  return { ID, Cases: [{ Op: 3, ...(isExact ? time : { At: wholeSecond(dueAt) }) }] };
+  return { ID, Cases: [{ Op: caseOps.time, ...(isExact ? time : { At: wholeSecond(dueAt) }) }] };
 }
 
 function bodyOf(run: Run, select: OpenSelect): SelectBody {

@@ -135,7 +135,9 @@ export function spilled<Data extends StoredData>(
 
 /** Cuts the journal before the earliest entry that is no longer needed, if that frees more than it writes again. */
 function cutOf(placed: readonly Placed[], needed: ReadonlySet<JournalEntry>, stored: readonly JournalEntry[]) {
-  let [cut, freed, moved] = [{ placed, at: stored.length }, 0, { entries: 0, length: 0 }];
+  let cut = { placed, at: stored.length };
+  let freed = 0;
+  let moved = { entries: 0, length: 0 };
   const first = placed.findIndex(({ entry }) => !needed.has(entry));
   for (let n = placed.length - 1; first >= 0 && n >= first; n--) {
     const { entry, at } = placed[n] as Placed;

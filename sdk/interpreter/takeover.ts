@@ -4,6 +4,7 @@
  * An iteration of a loop that has recorded nothing begins again under the next number. The open selects of the old code
  * are withdrawn. What they have received already goes to the new code, so nothing is lost or received twice.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { CaseOut, ResultOut, SelectOut } from "../../protocol/responses.js";
 import { unpackRetries } from "../../runs/format/failed-steps.js";
@@ -116,12 +117,12 @@ export class Takeover {
       }
     }
     // A timer or a send that the new code does not have is over. A value must not be lost.
-    this.#events = this.#events.filter((event) => (event.Op === 1 && event.Ok) || this.#isKeptSend(event));
+    this.#events = this.#events.filter((event) => (event.Op === caseOps.recv && event.Ok) || this.#isKeptSend(event));
     return undefined;
   }
 
   #isKeptSend({ Op, Select }: ResultOut): boolean {
-    return Op === 2 && !this.#left.has(Select);
+    return Op === caseOps.send && !this.#left.has(Select);
   }
 
   /**
@@ -131,11 +132,12 @@ export class Takeover {
   keepTimers(select: SelectBody): SelectBody {
     const left = [...this.#left.values()].find(({ next }) => next === select.ID);
     const cases = select.Cases ?? [];
-    const [before, now] = [timersOf(left?.select.Cases ?? []), timersOf(cases)];
+    const before = timersOf(left?.select.Cases ?? []);
+    const now = timersOf(cases);
     if (left === undefined || before.length !== now.length) return select;
     const Cases = cases.map((one, at) => {
       const old = left.select.Cases[before[now.indexOf(at)] ?? -1];
-      return one.After === undefined || old?.At === undefined ? one : { Op: 3 as const, At: old.At };
+      return one.After === undefined || old?.At === undefined ? one : { Op: caseOps.time, At: old.At };
     });
     return { ...select, Cases };
   }
@@ -158,14 +160,15 @@ export function sentAtOf({ Chan, Data, At }: ResultOut): number | undefined {
 
 /** The case that takes an event of the old code, or -1. @param left the old select at the same place */
 function heir(cases: readonly CaseBody[], { Op, Chan, Case }: ResultOut, left: LeftSelect | undefined): number {
-  if (Op === 1 || Op === 2) {
+  if (Op === caseOps.recv || Op === caseOps.send) {
     const isSame = (one: CaseBody | undefined) => one?.Op === Op && one.Chan === Chan;
     return isSame(cases[Case]) ? Case : cases.findIndex(isSame);
   }
-  const [before, now] = [timersOf(left?.select.Cases ?? []), timersOf(cases)];
+  const before = timersOf(left?.select.Cases ?? []);
+  const now = timersOf(cases);
   return before.length === now.length ? (now[before.indexOf(Case)] ?? -1) : -1;
 }
 
 function timersOf(cases: readonly { readonly Op: unknown }[]): readonly number[] {
-  return cases.flatMap(({ Op }, at) => (Op === 3 ? [at] : []));
+  return cases.flatMap(({ Op }, at) => (Op === caseOps.time ? [at] : []));
 }

@@ -9,12 +9,12 @@
  * A value of the second row may have been counted, or have had its effect. Another receive would repeat that.
  * Code that gets an error in place of its step can still use the value. So the value returns only if that code ends without more work.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { replyKeyIn } from "../../runs/format/ask.js";
 import { readAs } from "../../runs/format/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry, RunningData } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./earlier.js";

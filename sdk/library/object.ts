@@ -5,6 +5,7 @@
  * waits at the object, and then for the answer. So it can be started, called, delayed and deduplicated like every
  * process, and its key is the idempotency key.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { inputOf, storedInput, restore } from "../values/json.js";
@@ -145,7 +146,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
       data: { ...data, input: { key, handler }, dates: undefined, keepsDates: true, turn: 1, journal },
       select: {
         ID: "3",
-        Cases: [{ Op: 2, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],
+        Cases: [{ Op: caseOps.send, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],
       },
       object: { id: object, data: newData(own, secret(seed, "seed", "1"), null) },
     };

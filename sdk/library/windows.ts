@@ -309,6 +309,9 @@ function arrivalOf(p: ProcessContext, selected: { readonly tag: string }): Arriv
 
 function sizeWith(event: unknown, { bytes, values }: Size = { bytes: 0, values: 0 }): Size {
   if (isKeptReference(event)) return { bytes: bytes + event.bytes, values };
-  const text = JSON.stringify(event, (name, value: unknown) => (values++, bytesReplacer(name, value)));
+  const text = JSON.stringify(event, (name, value: unknown) => {
+    values++;
+    return bytesReplacer(name, value);
+  });
   return { bytes: bytes + encoder.encode(text).length, values };
 }

@@ -194,7 +194,8 @@ export class Lease implements Asker {
     const { nowMs, experience: history } = this.#core;
     switch (event.kind) {
       case "due":
-        return void (phase.is === "working" && this.#enter({ is: "starting", steps: event.steps }));
+        if (phase.is === "working") this.#enter({ is: "starting", steps: event.steps });
+        return;
       case "stepEnded": {
         const step = this.#steps.get(event.op);
         this.#steps.delete(event.op);
@@ -202,7 +203,8 @@ export class Lease implements Asker {
       }
       case "heartbeat":
         this.#details = { ...this.#details, [event.op]: event.details };
-        return void (this.#heartbeat.isUnsent = true);
+        this.#heartbeat.isUnsent = true;
+        return;
       case "look":
         if (this.#isWorking) this.#watch.look(event.isForced);
         return this.#watch.isLooking ? undefined : this.#tell({ kind: "looked" });
@@ -210,7 +212,8 @@ export class Lease implements Asker {
         for (const select of event.selects) this.#delivered.add(select);
         return this.#watch.told(event.selects);
       case "store":
-        return void (phase.is === "working" && this.#store(event));
+        if (phase.is === "working") this.#store(event);
+        return;
       case "closed":
         this.#enter({ is: "gone" });
         return phase.is === "stored" && phase.next ? this.#holdings.arrive(phase.next, "store") : undefined;
@@ -333,10 +336,15 @@ export class Lease implements Asker {
     }
     const { error } = outcome;
     const isAtQuota = isSlctError(error, "overloaded") && isAboutQuota(error.message);
-    if (!isAtQuota && this.#core.isWaitRefused(call, outcome)) return void (store.waitMs = 0);
+    if (!isAtQuota && this.#core.isWaitRefused(call, outcome)) {
+      store.waitMs = 0;
+      return;
+    }
     // No copy of this request can take effect now. With the new version it could lose against the next result again.
-    if (isSlctError(error, "version_mismatch") && store.once.by === "version")
-      return void (store.once = this.#newKey());
+    if (isSlctError(error, "version_mismatch") && store.once.by === "version") {
+      store.once = this.#newKey();
+      return;
+    }
     if (isSlctError(error, "lock_error") && store.relocks++ < relocksMax) {
       store.once = this.#newKey();
       return "lock" in call && call.lock === this.#lock ? this.#relock(error) : undefined;

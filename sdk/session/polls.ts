@@ -60,8 +60,15 @@ export class Polls {
 
   #add(name: string): void {
     const poll: Poll = {
-      ...{ name, wanted: 1, hasFound: false, isBusy: false, slots: 0, request: undefined },
-      ...{ mayWait: true, mayHaveStrays: false, notBeforeMs: 0 },
+      name,
+      wanted: 1,
+      hasFound: false,
+      isBusy: false,
+      slots: 0,
+      request: undefined,
+      mayWait: true,
+      mayHaveStrays: false,
+      notBeforeMs: 0,
       responded: (_, call, outcome) => this.#responded(poll, call, outcome),
     };
     this.#all.push(poll);
@@ -118,7 +125,10 @@ export class Polls {
     const slots = poll.slots + this.freeSlots;
     this.#reserved -= poll.slots;
     poll.slots = 0;
-    if (core.isWaitRefused(call, outcome)) return void (poll.mayWait = false);
+    if (core.isWaitRefused(call, outcome)) {
+      poll.mayWait = false;
+      return;
+    }
     if ("error" in outcome) this.#contact.refused(outcome.error);
     else this.#contact.regained();
     core.report({ kind: "polled", result: "error" in outcome ? "failed" : states.length > 0 ? "work" : "none" });

@@ -67,7 +67,8 @@ export class Session implements Holdings, Arrivals {
     const core = this.#core;
     switch (event.kind) {
       case "start":
-        return void (core.mode === "new" && (core.mode = "serving"));
+        if (core.mode === "new") core.mode = "serving";
+        return;
       case "called":
         core.mode = "called";
         return this.arrive(event.state, "poll");

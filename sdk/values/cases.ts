@@ -4,6 +4,7 @@
  * `select({ paid: recv(payments), late: after("24h") })` gives `{ tag: "paid", … } | { tag: "late", … }`, so the
  * compiler finds a switch over `tag` that misses a case.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { labelOfCase } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
@@ -62,8 +63,8 @@ export function recv<T = Json, End = Json | undefined>(
 ): Case<Received<T, End>> {
   const Chan = nameOf(chan);
   return {
-    body: () => ({ Op: 1, Chan, ...begin(options) }),
-    label: labelOfCase({ Op: 1, Chan }),
+    body: () => ({ Op: caseOps.recv, Chan, ...begin(options) }),
+    label: labelOfCase({ Op: caseOps.recv, Chan }),
     read: (result) => {
       // The code of a run may change the value, and its journal has the result.
       const data = copyOf(result.Data);
@@ -83,8 +84,8 @@ export function recv<T = Json, End = Json | undefined>(
 export function send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options: CaseOptions = {}): Case<Sent> {
   const Chan = nameOf(chan);
   return {
-    body: () => ({ Op: 2, Chan, Data: toJson(value, "what is sent"), ...begin(options) }),
-    label: labelOfCase({ Op: 2, Chan }),
+    body: () => ({ Op: caseOps.send, Chan, Data: toJson(value, "what is sent"), ...begin(options) }),
+    label: labelOfCase({ Op: caseOps.send, Chan }),
     check: () => {
       const checked = validate(chan as ChannelLike<never, unknown>, value);
       if (checked instanceof Promise) return checked.then(() => undefined);
@@ -104,9 +105,9 @@ export function send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options:
 export function after(duration: Duration): Case<Fired> {
   const ms = durationMs(duration);
   return {
-    body: (elapsedMs) => ({ Op: 3, After: Math.max(0, ms - elapsedMs) }),
+    body: (elapsedMs) => ({ Op: caseOps.time, After: Math.max(0, ms - elapsedMs) }),
     duration,
-    label: labelOfCase({ Op: 3 }),
+    label: labelOfCase({ Op: caseOps.time }),
     read: readFired,
   };
 }
@@ -114,12 +115,12 @@ export function after(duration: Duration): Case<Fired> {
 /** A case that fires at a time: unix ms, a date, or RFC 3339. @throws RangeError for an invalid time */
 export function at(time: number | string | Date): Case<Fired> {
   const At = instant(time);
-  return { body: () => ({ Op: 3, At }), label: labelOfCase({ Op: 3 }), read: readFired };
+  return { body: () => ({ Op: caseOps.time, At }), label: labelOfCase({ Op: caseOps.time }), read: readFired };
 }
 
 /** A case that fires at once if no other case is ready, like `default` in Go. */
 export function otherwise(): Case<Fired> {
-  return { body: () => ({ Op: 4 }), label: labelOfCase({ Op: 4 }), read: readFired };
+  return { body: () => ({ Op: caseOps.default }), label: labelOfCase({ Op: caseOps.default }), read: readFired };
 }
 
 /** The cases by tag as the service gets them: behind them are the limits of those that have one. */

@@ -50,7 +50,8 @@ export async function encode(codecs: Codecs, value: object): Promise<object> {
   const [codec] = codecs;
   if (codec === undefined) return value;
   const text = JSON.stringify(value);
-  const [bytes, values] = [toBase64(await codec.encode(text)), keysIn(text)];
+  const bytes = toBase64(await codec.encode(text));
+  const values = keysIn(text);
   return { codec: codec.name, bytes, ...(values.length > 0 && { values }) } satisfies Envelope;
 }
 
@@ -72,7 +73,8 @@ export async function decode(codecs: Codecs, value: Json | undefined): Promise<J
   if (error && isEnvelope(whole) && codecs.some(({ name }) => name === whole.codec))
     return decode(codecs, whole).catch(() => value);
   if (!isEnvelope(value)) return value;
-  const [codec, details] = [codecNamed(codecs, value.codec), { Codec: value.codec }];
+  const codec = codecNamed(codecs, value.codec);
+  const details = { Codec: value.codec };
   try {
     return JSON.parse(await codec.decode(fromBase64(value.bytes))) as Json;
   } catch (cause) {

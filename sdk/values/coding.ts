@@ -181,7 +181,10 @@ function standsForValue(value: Json): value is Reference | HistoryLink {
 
 function valuesIn(stored: unknown, places: Places): { readonly value: Json; readonly isLoopState: boolean }[] {
   const found: { value: Json; isLoopState: boolean }[] = [];
-  places(stored, (value, isLoopState) => (found.push({ value, isLoopState }), value));
+  places(stored, (value, isLoopState) => {
+    found.push({ value, isLoopState });
+    return value;
+  });
   return found;
 }
 

@@ -4,11 +4,11 @@
  * The run of a message hands its value to a channel, which forgets it, and programs rely on an input that has only the key and the
  * handler. So the journal entry that starts the object gets a copy.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
 import { isHidden, inlineBytesMax } from "../../protocol/large-values.js";
 import { isMessage } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import type { SpawnBody } from "../../protocol/requests.js";
 import type { StoredData } from "../../runs/format/run.js";
 import { isOfScheduler } from "./encoded-values.js";

@@ -108,7 +108,8 @@ export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[]
   const problems: Problem[] = [];
   for (const name of Object.keys(options)) if (!Object.hasOwn(kinds, name)) problems.push(unknown(name, kinds, path));
   for (const name in kinds) {
-    const [value, one] = [options[name], kinds[name] as Kind];
+    const value = options[name];
+    const one = kinds[name] as Kind;
     if (value === undefined && !one.isRequired) continue;
     if (!one.fits(value)) problems.push(wrong(path + name, value, one));
     else if (one.members)

@@ -69,7 +69,8 @@ function mapOf(file: string): Loaded | undefined {
   if (known.has(file)) return known.get(file);
   if (known.size >= filesMax) known.clear();
   known.set(file, undefined);
-  const [modules, urls] = [process?.getBuiltinModule?.("module"), process?.getBuiltinModule?.("url")];
+  const modules = process?.getBuiltinModule?.("module");
+  const urls = process?.getBuiltinModule?.("url");
   if (!modules || !urls || !/\.[cm]?js$/.test(file)) return undefined;
   const own = urls.pathToFileURL(file);
   const code = unchangedText(own)?.trimEnd() ?? "";

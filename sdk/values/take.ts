@@ -1,7 +1,8 @@
 /**
  * The case of a select that gets a place at several limits, all or none.
  */
-import { caseOps, labelOfCase } from "../../runs/format/operation.js";
+import { caseOps } from "../../protocol/case-ops.js";
+import { labelOfCase } from "../../runs/format/operation.js";
 import type { NeedBody } from "../../protocol/requests.js";
 import { placeName, readPlaceName } from "../../runs/format/run.js";
 import type { Case } from "./cases.js";

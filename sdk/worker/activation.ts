@@ -480,7 +480,8 @@ class Activation {
         return void step(this.#runner.run, remedy);
       case "rewind":
         if (remedy.taken) this.#lease.send({ kind: "delivered", selects: [remedy.taken] });
-        return void (this.#runner = await this.#runner.rewind(remedy.rewind));
+        this.#runner = await this.#runner.rewind(remedy.rewind);
+        return undefined;
       case "keepSelect":
         step(this.#runner.run, remedy);
         if (outcomeOf(this.#runner.run)) await this.#runner.deliver([remedy.result]);

@@ -108,7 +108,9 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     const key = idempotencyKey(data, { op, is: step.is });
     if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
     if (step.aborted) controller.abort(step.aborted);
-    const retryAfter = (pause: Duration) => void (next = { After: durationMs(pause) });
+    const retryAfter = (pause: Duration) => {
+      next = { After: durationMs(pause) };
+    };
     const retryAt = (time: number | string | Date) => {
       const At = new Date(time).getTime();
       if (Number.isNaN(At)) throw new Failure(`no time: ${String(time)}`, { code: "bad_time" });

@@ -1,6 +1,7 @@
 /**
  * The two ways on for a run that a bug has paused. An interruption ends it, and corrected code continues it.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import {
   brokenBy,
   brokenEndOf,
@@ -14,7 +15,7 @@ import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { readData } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../protocol/names.js";
-import { caseOps, nameIn } from "../../runs/format/operation.js";
+import { nameIn } from "../../runs/format/operation.js";
 import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../runs/format/run.js";
 import { probeText } from "../workflow/instance.js";
 import { Runner } from "../workflow/runner.js";

@@ -215,7 +215,9 @@ export function startDeclaring(
   let awaitsVersion = false;
   /** The restore that the cluster had told when it stored the definitions. A later one may have removed them. */
   let declaredIn: { readonly restore: string | undefined } | undefined;
-  const repeatAfter = (ms: number) => void (signal.aborted || (cancel = clock.after(ms, attempt)));
+  const repeatAfter = (ms: number) => {
+    if (!signal.aborted) cancel = clock.after(ms, attempt);
+  };
   const declare = async () => {
     if (await declarations.declare(client, { signal, onRetry: begin, worker })) {
       declaredIn = { restore: restoreOf(client) };
@@ -233,7 +235,10 @@ export function startDeclaring(
     cancel();
     awaitsVersion = false;
     declaredIn = undefined;
-    declare().catch(() => (begin(), repeatAfter(pauseMs)));
+    declare().catch(() => {
+      begin();
+      return repeatAfter(pauseMs);
+    });
   };
   queueMicrotask(attempt);
   return {
@@ -243,6 +248,9 @@ export function startDeclaring(
       const isRestored = declaredIn !== undefined && declaredIn.restore !== restoreOf(client);
       if (hasRisen || isRestored) attempt();
     },
-    stop: () => (controller.abort(), cancel()),
+    stop: () => {
+      controller.abort();
+      return cancel();
+    },
   };
 }

@@ -111,8 +111,14 @@ export class Pacer {
 /** A promise that tells when somebody waits for it. `await` calls `then` only of an object that is no native promise. */
 function watched(promise: Promise<void>, onAwait: () => void): Promise<void> {
   return {
-    then: (onResolved, onRejected) => (onAwait(), promise.then(onResolved, onRejected)),
-    finally: (onSettled) => (onAwait(), promise.finally(onSettled)),
+    then: (onResolved, onRejected) => {
+      onAwait();
+      return promise.then(onResolved, onRejected);
+    },
+    finally: (onSettled) => {
+      onAwait();
+      return promise.finally(onSettled);
+    },
     catch: (onRejected) => watched(promise.catch(onRejected) as Promise<void>, onAwait),
     [Symbol.toStringTag]: "Promise",
   };

@@ -107,7 +107,8 @@ export async function replay(
   const results = await readResults(coding, state.Results);
   await runner.deliver(results);
   const { run, trace: asked } = runner.instance;
-  const [error, outcome] = [brokenBy(run), outcomeOf(run)];
+  const error = brokenBy(run);
+  const outcome = outcomeOf(run);
   const given = new Map(found.data.journal.map((entry) => [entry.op, entry]));
   for (const result of results) {
     const is = asked.find(({ op }) => op === result.Select)?.is;

@@ -120,10 +120,8 @@ export class Reports {
   ended(subject: Subject, { outcome, hasFailed, owed }: Ending): void {
     if (owed) {
       const one = subjectOf(subject.processId, subject.version);
-      const [text, advice] = [
-        `a compensation of ${nameOf(one, this.#options.noun)} has failed`,
-        owed.isFinal ? undefined : "a retry of the run finishes it",
-      ];
+      const text = `a compensation of ${nameOf(one, this.#options.noun)} has failed`;
+      const advice = owed.isFinal ? undefined : "a retry of the run finishes it";
       this.#failure(`${one.process} owed`, {
         level: "error",
         subject: one,

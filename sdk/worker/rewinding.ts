@@ -1,13 +1,13 @@
 /**
  * Completes a rewind with what only the code can tell: which entries stay, and which cancelled children it still waits for.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
 import { hasNewKeys, withOlderWays, withRevivedValues, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
 import type { ResultOut, SelectOut, StateOut } from "../../protocol/responses.js";
 import { readData } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
 import { isEndChannel } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { isOwedMark } from "../../runs/format/owed.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { callerEndedReason, storedSignalOf, startSelect } from "../../runs/format/run.js";

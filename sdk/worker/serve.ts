@@ -51,15 +51,25 @@ export type Handler = (request: web.Request) => Promise<web.Response>;
 
 const serveKinds: KindsOf<ServeOptions> = {
   ...runtimeKinds,
-  ...{ secrets: listOf("secrets", text), unsigned: flag, respondWithin: duration, waitUntil: callable },
+  secrets: listOf("secrets", text),
+  unsigned: flag,
+  respondWithin: duration,
+  waitUntil: callable,
 };
 
 const defaultWithin = "8s";
 const declareMsMax = 1000;
 /** Each call has a session of its own: on edge platforms, timers and requests end with the call that began them. */
 const settings: Settings = {
-  ...{ names: [], concurrency: 1, hasOwnName: false, probeEveryMs: Infinity },
-  ...{ lingerMs: 0, graceMs: Infinity, drainMs: 0, lastWaitMs: 0, newsAfterMs: 1000 },
+  names: [],
+  concurrency: 1,
+  hasOwnName: false,
+  probeEveryMs: Infinity,
+  lingerMs: 0,
+  graceMs: Infinity,
+  drainMs: 0,
+  lastWaitMs: 0,
+  newsAfterMs: 1000,
   // The service's default lease of a call.
   leaseMs: 30_000,
 };

@@ -1,6 +1,7 @@
 /**
  * Warns of signals that a run has not read when it ends.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
@@ -55,7 +56,7 @@ export class Unread {
     const prefix = inboxPrefix(id);
     const counts = new Map<string, number>();
     const add = (chan: string, count: number) => counts.set(chan, (counts.get(chan) ?? 0) + count);
-    for (const { Op, Chan } of received) if (Op === 1 && isInboxOf(id, String(Chan))) add(String(Chan), 1);
+    for (const { Op, Chan } of received) if (Op === caseOps.recv && isInboxOf(id, String(Chan))) add(String(Chan), 1);
     const found = await client?.listChannels({ prefix, timeoutMs: responseMsMax }).catch(() => undefined);
     for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
     if (counts.size === 0) return;

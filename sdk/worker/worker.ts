@@ -39,7 +39,11 @@ export function worker(options: WorkerOptions): Worker {
     get running() {
       return driver.running;
     },
-    stop: () => (declaring.stop(), driver.step({ kind: "stop" }), started.stopped),
+    stop: () => {
+      declaring.stop();
+      driver.step({ kind: "stop" });
+      return started.stopped;
+    },
     stopped: driver.stopped.then(() => {
       workerHeartbeat?.stop();
       runtime.reports.end(started);

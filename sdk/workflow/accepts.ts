@@ -40,7 +40,8 @@ export function accepts<Context, Input, Output>(
 /** The longest time that a worker waits for an asynchronous schema. */
 export const schemaMsMax = 20_000;
 /** Tests may replace the global ones later. */
-const [setTimer, clearTimer] = [setTimeout, clearTimeout];
+const setTimer = setTimeout;
+const clearTimer = clearTimeout;
 
 const theInput: Checked = { what: "the input" };
 

@@ -2,6 +2,7 @@
  * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
  * take effect when the process is put back.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import {
   bind,
   deadlineStart,
@@ -29,7 +30,6 @@ import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../runs/format/run.js";
 import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import { privateChannel, promiseChannel } from "../../protocol/names.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";

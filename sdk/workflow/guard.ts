@@ -196,7 +196,8 @@ const stepSitesMax = 100;
 export function stepSite(workflow: object, label: string, code: unknown): Site {
   if (origin) return origin;
   const sites = stepSites.get(workflow) ?? new Map<string, StepSite>();
-  const [known, source] = [sites.get(label), String(code)];
+  const known = sites.get(label);
+  const source = String(code);
   if (known?.source === source) return known;
   const site = callSite();
   if (known === undefined && sites.size < stepSitesMax)

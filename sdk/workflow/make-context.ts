@@ -101,7 +101,14 @@ function branching(scope: Scope, instance: Instance) {
     const branch = instance.go(() => code(makeContext(own, instance), own), isCancelled);
     // An error of a cancelled thread tells the one that awaits it.
     const then: typeof branch.then = (onValue, onError) =>
-      branch.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
+      branch.then(
+        onValue,
+        onError &&
+          ((error) => {
+            notice(outer, part);
+            return onError(error);
+          }),
+      );
     return running<T, PromiseLike<T>>({ then }, { op, is }, () => endScope(run, own, true));
   };
 }

@@ -19,9 +19,16 @@ const fieldDefault = kind("a text or a number", (value) => typeof value !== "obj
 /** limits.ts throws for a number or a rate that is out of range. */
 function limitOf(limit: Kind): Kind {
   const members = {
-    ...{ key: either(callable, text), limit: required(limit), name: text, keyField: text, weightField: text },
-    ...{ weight: callable, full: oneOf("wait", "drop", "replace"), attempts: flag },
-    ...{ keyDefault: fieldDefault, weightDefault: fieldDefault },
+    key: either(callable, text),
+    limit: required(limit),
+    name: text,
+    keyField: text,
+    weightField: text,
+    weight: callable,
+    full: oneOf("wait", "drop", "replace"),
+    attempts: flag,
+    keyDefault: fieldDefault,
+    weightDefault: fieldDefault,
   };
   const one = either(limit, kind("`{ key, limit }`", isRecord));
   return { ...one, fits: (value) => [value].flat().every(one.fits), members };
@@ -54,7 +61,10 @@ export const definitionKinds = {
 /** workflow.ts throws for a signal or a request without a schema. */
 export const workflowKinds = {
   ...definitionKinds,
-  ...{ signals: anything, requests: anything, vars: schema, labels: listOf("names of variables", text) },
+  signals: anything,
+  requests: anything,
+  vars: schema,
+  labels: listOf("names of variables", text),
 };
 
 const policyKinds: KindsOf<RetryPolicy> = {
@@ -72,7 +82,11 @@ export const notedStepKinds: KindsOf<NotedStepOptions<never>> = { ...stepKinds, 
 export const activityKinds = {
   ...stepKinds,
   ...limitOptionKinds,
-  ...{ priority: whole, within: timeLimit, accepts: schema, result: schema, keep },
+  priority: whole,
+  within: timeLimit,
+  accepts: schema,
+  result: schema,
+  keep,
   requireCodec: flag,
 };
 

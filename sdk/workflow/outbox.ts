@@ -136,7 +136,8 @@ export class Outbox {
     const authors = new Map<Batch, Author>();
     let needsData = false;
     for (const { stream, stored, author } of this.#unsent) {
-      const [first, offset] = [this.#lengths.get(stream) ?? 0, lengths.get(stream) ?? 0];
+      const first = this.#lengths.get(stream) ?? 0;
+      const offset = lengths.get(stream) ?? 0;
       const chan = streamChannel(id, stream, Math.max(first, offset - (offset % batchMax)));
       const batch = published.get(chan) ?? [];
       batch.push(itemOf(stored, author, authors.get(batch) !== author, voids.get(stream)));

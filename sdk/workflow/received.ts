@@ -56,7 +56,9 @@ export function firstReading<T>(scope: Scope, instance: Instance, received: Rece
   let selected!: T | Promise<T>;
   try {
     // An asynchronous schema may use the network and timers.
-    unwatched(() => void (selected = received.read()));
+    unwatched(() => {
+      selected = received.read();
+    });
   } catch (error) {
     throw isSchemaError(error) ? noted(scope, instance, received, error) : error;
   }

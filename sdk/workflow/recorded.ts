@@ -2,8 +2,8 @@
  * Lets the SDK's own process code follow the journal, where its operations depend on values that a deployment may change.
  * Such code asks for what the run has done before, and decides freely only where the journal ends.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { operationAhead, type Scope } from "../interpreter/for-code.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { otherRunCalls } from "./effects.js";
 import type { Instance, Recorded } from "./instance.js";
 
@@ -16,7 +16,8 @@ export function recorded(scope: Scope, instance: Instance): Recorded {
       return next?.kind === "step" ? next.name : undefined;
     },
     replayCall: (likely) => {
-      const [start, wait] = [operationAhead(run, scope, 1), operationAhead(run, scope, 2)];
+      const start = operationAhead(run, scope, 1);
+      const wait = operationAhead(run, scope, 2);
       if (start?.kind !== "spawn") return undefined;
       const hasDeadline = wait?.kind === "select" && wait.cases.some(({ Op }) => Op === caseOps.time);
       // The service has the deadline of a recorded wait. The duration only gives that wait the same cases.

@@ -57,7 +57,8 @@ export function causedBy<E>(error: E, ...ops: readonly string[]): E {
 
 /** The operations whose errors `thrown` is or wraps: by identity, through `cause` and `errors`, never by their text. */
 export function causesOf(thrown: unknown): readonly string[] {
-  const [errors, ops] = [new Set([thrown]), new Set<string>()];
+  const errors = new Set([thrown]);
+  const ops = new Set<string>();
   for (const error of errors) {
     if (typeof error !== "object" || error === null || errors.size > errorsMax) continue;
     const { cause, errors: parts } = error as { readonly cause?: unknown; readonly errors?: unknown };

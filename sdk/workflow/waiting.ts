@@ -1,6 +1,7 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import {
   deadlineStart,
   excludeOlderWorkers,
@@ -216,7 +217,7 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
 }
 
 function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
-  const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === 1 ? [Chan] : [])));
+  const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === caseOps.recv ? [Chan] : [])));
   if (received.size === 0) return;
   const isBeside = (open: Open | undefined) =>
     open?.kind === "select" && open.branch === branch && received.has(onlyReceive(open));

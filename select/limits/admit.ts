@@ -44,7 +44,8 @@ export function* admit(txn: Txn): Steps<void> {
   const next = arrivals.sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0)).values();
   for (let moves = 0; ;) {
     if (txn.endsStep()) yield;
-    const [gone, pool] = [withdrawn.pop(), moves < movesMax ? due.values().next().value : undefined];
+    const gone = withdrawn.pop();
+    const pool = moves < movesMax ? due.values().next().value : undefined;
     if (gone !== undefined) withdrawTicket(txn, gone);
     else if (pool === undefined) {
       if (!proceed(txn, next)) return;

@@ -124,7 +124,8 @@ function laneRowOf(prefix: string, key: string | undefined): LaneRow | undefined
 
 /** The next pool of the limit that has a queue. */
 export function nextQueue(txn: Txn, limit: StateId, after: PoolId | undefined): PoolId | undefined {
-  const [all, ofLimit] = [keys.row("queue\0"), keys.row(`queue\0${limit}\0`)];
+  const all = keys.row("queue\0");
+  const ofLimit = keys.row(`queue\0${limit}\0`);
   const key = txn.rows.after(after === undefined ? ofLimit : `${listKey("queue", after)}~`);
   return key?.startsWith(ofLimit) ? key.slice(all.length, key.lastIndexOf("\0")) : undefined;
 }

@@ -35,7 +35,8 @@ export function checkTake(txn: Txn, { now }: Draft, { id, cases }: SelectSpec): 
 /** What a put-back says about the places of its state. A name in both lists is spent at rates, and freed at other limits. */
 export function releaseNamed(txn: Txn, draft: Draft, { free = [], spend = [], spendAfterMs }: Extras): void {
   if (draft.now.places === undefined) return;
-  const [freed, spent] = [new Set(free), new Set(spend)];
+  const freed = new Set(free);
+  const spent = new Set(spend);
   if (spendAfterMs !== undefined) txn.limits.lateSpends.push({ draft, names: spent, afterMs: spendAfterMs });
   else if (spent.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (spent.has(as) ? "spend" : undefined) });
   if (freed.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (freed.has(as) ? "free" : undefined) });

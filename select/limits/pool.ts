@@ -52,7 +52,8 @@ export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   if (known) return known;
   const record = txn.get<Pool>(keys.pool(id)) ?? empty;
   const [name = "", key = ""] = id.split("\0");
-  const [state, { isConverting }] = [peekState(txn, name), txn.settings];
+  const state = peekState(txn, name);
+  const { isConverting } = txn.settings;
   const limit = state?.limit ?? (isConverting && state && limitIn(name, dataOf(txn, state)));
   const gate = isConverting && gateOf({ limit: name, key });
   const isGated = gate !== undefined && stateExists(txn, gate);

@@ -172,7 +172,10 @@ async function gather(
     const first = await copy(need.key, inside);
     const second = first === "copied" ? undefined : await copyFromOutside(need.key);
     if (second === "copied") gathered.outside++;
-    if (second === undefined || second === "copied") return void gathered.found++;
+    if (second === undefined || second === "copied") {
+      gathered.found++;
+      return;
+    }
     const problem = first === "damaged" ? first : second;
     gathered.lacks.push({ ...need, problem, isCertain: isCertain(need, contents) });
   });

@@ -2,6 +2,7 @@
  * The cases of a select as people type them: `recv jobs`, `send jobs {"a":1}`, `after 10s`, `at 2027-01-01T00:00Z` and
  * `default`. Names with spaces are in quotes.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import { after, at, otherwise } from "../../sdk/values/cases.js";
 import { UsageError } from "./errors.js";
@@ -20,8 +21,9 @@ export function readCase(text: string, plain?: boolean): (elapsedMs: number) => 
     if (op === "recv" || op === "send") {
       const [, name = "", value] = /^("(?:[^"\\]|\\.)*"|'[^']*'|\S+)(?:\s+(.+))?$/s.exec(rest) ?? [];
       const Chan = name.startsWith('"') ? (JSON.parse(name) as string) : name.replace(/^'(.*)'$/, "$1");
-      if (Chan !== "" && op === "send") return () => ({ Op: 2, Chan, Data: valueOf(value ?? "null", plain) });
-      if (Chan !== "" && value === undefined) return () => ({ Op: 1, Chan });
+      if (Chan !== "" && op === "send")
+        return () => ({ Op: caseOps.send, Chan, Data: valueOf(value ?? "null", plain) });
+      if (Chan !== "" && value === undefined) return () => ({ Op: caseOps.recv, Chan });
     }
     if (op === "after") return after(rest).body;
     if (op === "at") return at(rest).body;

@@ -159,7 +159,8 @@ async function checkStore(
   signal: AbortSignal,
   put: (key: string) => Promise<void>,
 ): Promise<string> {
-  const [key, options] = [`${prefix}check-${randomUUID()}`, { signal }];
+  const key = `${prefix}check-${randomUUID()}`;
+  const options = { signal };
   await put(key);
   try {
     const isListed = (await objects.list(key, options)[Symbol.asyncIterator]().next()).done !== true;
@@ -181,7 +182,8 @@ async function checkPort(address: string): Promise<string> {
 
 /** The `Date` of an answer needs no token, but has whole seconds. Each sample narrows the range of the difference. */
 async function checkClock(api: string): Promise<string> {
-  let [lowMs, highMs] = [-Infinity, Infinity];
+  let lowMs = -Infinity;
+  let highMs = Infinity;
   for (let n = 0; n < clockSamples; n++) {
     const askedMs = Date.now();
     const response = await fetch(`${api}/healthz`, { signal: AbortSignal.timeout(responseMs) }).catch(() => undefined);

@@ -118,8 +118,15 @@ export function verify(out: Output, source: Source): Promise<number> {
     const values = await checkValues(contents, mustBeWhole ? { ...places, outside: undefined } : places);
     const MissingValues = lacksOut(values);
     const summary = {
-      ...{ URL: folder.url, Cluster: header.clusterId, Index: reached.index, At: reached.timeMs },
-      ...{ Records: trailer.records, Hash: trailer.hash, Entries: entries, Earliest: earliest.timeMs, Damage: damage },
+      URL: folder.url,
+      Cluster: header.clusterId,
+      Index: reached.index,
+      At: reached.timeMs,
+      Records: trailer.records,
+      Hash: trailer.hash,
+      Entries: entries,
+      Earliest: earliest.timeMs,
+      Damage: damage,
       Values: values.found,
       MissingValues,
     };

@@ -1,8 +1,8 @@
 /**
  * States for people: what they wait for as Go would write it, what they got, and what went wrong.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
-import { caseOps } from "../../runs/format/operation.js";
 import { viewOf } from "../../runs/views/summary.js";
 import { fetchHints, valueText } from "./json.js";
 import type { Suggest } from "./suggestions.js";
@@ -22,17 +22,17 @@ export function since(ms: number): string {
 /** `<-paid-17`, `audit <- {"a":1}`, `<-at(2027-01-01T00:00:00.000Z)` or `default`. */
 export function caseText({ Op, Chan, Data, At, Needs }: CaseOut): string {
   if (Needs) return `take(${Needs.map(({ Limit }) => Limit).join(", ")})`;
-  if (Op === 1) return `<-${Chan ?? "nil"}`;
-  if (Op === 2) return `${Chan ?? "nil"} <- ${short(Data)}`;
-  return Op === 3 ? `<-at(${new Date(At ?? Number(Chan) * 1000).toISOString()})` : "default";
+  if (Op === caseOps.recv) return `<-${Chan ?? "nil"}`;
+  if (Op === caseOps.send) return `${Chan ?? "nil"} <- ${short(Data)}`;
+  return Op === caseOps.time ? `<-at(${new Date(At ?? Number(Chan) * 1000).toISOString()})` : "default";
 }
 
-const clauseOf = (one: CaseOut) => (one.Op === 4 ? "default" : `case ${caseText(one)}`);
+const clauseOf = (one: CaseOut) => (one.Op === caseOps.default ? "default" : `case ${caseText(one)}`);
 
 export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
   if (Op === caseOps.take) return Ok ? "it has its places" : `it was ${Data as string}`;
-  if (Op > 2) return Op === 3 ? "its time came" : "no other case was ready";
-  if (Op === 2) return Ok ? `${Chan} has the value` : `${Chan} is closed`;
+  if (Op > 2) return Op === caseOps.time ? "its time came" : "no other case was ready";
+  if (Op === caseOps.send) return Ok ? `${Chan} has the value` : `${Chan} is closed`;
   return `${Ok ? "got" : "closed with"} ${short(Data)}`;
 }
 

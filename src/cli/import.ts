@@ -27,7 +27,8 @@ export async function importStates(shell: Shell): Promise<void> {
 
 async function* batchesOf(texts: AsyncIterable<string>): AsyncGenerator<Line[]> {
   const lines: Line[] = [];
-  let [number, length] = [0, 0];
+  let number = 0;
+  let length = 0;
   for await (const text of texts) {
     number += 1;
     if (text.trim() === "") continue;

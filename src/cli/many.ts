@@ -85,7 +85,8 @@ export async function eachOf(
   run: (id: string) => Promise<number | void>,
   pathOf: (id: string) => string = statePath,
 ): Promise<number> {
-  let [refused, returned] = [0, 0];
+  let refused = 0;
+  let returned = 0;
   for (const given of ids)
     for await (const id of given === "-" ? inputIds(shell, pathOf) : [given]) {
       shell.signal.throwIfAborted();

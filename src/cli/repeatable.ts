@@ -23,7 +23,9 @@ export type OnEffect = () => void;
 export async function repeatable<T>(flag: string, run: (onEffect: OnEffect) => Promise<T>): Promise<T> {
   let hasEffect = false;
   try {
-    return await run(() => void (hasEffect = true));
+    return await run(() => {
+      hasEffect = true;
+    });
   } catch (error) {
     if (error instanceof Unfinished || (!hasEffect && isRefusal(error))) throw error;
     throw new Unfinished(error, `To go on where it stopped, repeat the command with ${flag}`);

@@ -54,7 +54,8 @@ export function timeText(ms: number): string {
 export function cut(text: string, columns: number): string {
   const shown = visible(text);
   if (stringWidth(shown) <= columns) return shown;
-  let [kept, left] = ["", columns - 1];
+  let kept = "";
+  let left = columns - 1;
   for (const char of shown) {
     if ((left -= stringWidth(char)) < 0) break;
     kept += char;

@@ -27,7 +27,9 @@ export function measureHost(registry: Registry, read: () => Counts): HostMetrics
   const registers = [registry];
   for (const [count, name, help] of gauges) {
     new Gauge({
-      ...{ name, help, registers },
+      name,
+      help,
+      registers,
       collect() {
         this.set(read()[count]);
       },

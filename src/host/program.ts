@@ -39,7 +39,9 @@ export async function runHost(config: HostConfig): Promise<void> {
   const logger = openLog("info", { hostId: id }, config.logFormat);
   const registry = new Registry();
   const thread = new HostThread({
-    ...{ id, logger, registry },
+    id,
+    logger,
+    registry,
     limits: { sessionsMax: config.hostSessions, memoryBytes: config.hostMemory, bodyBytesMax },
     endpoints: () => Promise.resolve(endpoints),
   });

@@ -16,7 +16,9 @@ const { id, endpoints, memoryBytes, sessionsMax, bodyBytesMax } = workerData as 
 const tell = (message: FromThread, transfer: ArrayBuffer[] = []) => port.postMessage(message, transfer);
 
 const core = new Host({
-  ...{ id, sessionsMax, bodyBytesMax },
+  id,
+  sessionsMax,
+  bodyBytesMax,
   connect: overHttp(endpoints),
   heldBytesMax: Math.floor(memoryBytes / 4),
   onEnd: ({ worker, code, reason }) => tell({ kind: "ended", end: { worker, code, reason } }),

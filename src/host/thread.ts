@@ -213,7 +213,8 @@ function processorMeter(): () => number {
 const usualEnds: ReadonlySet<string> = new Set(["stopped", "closed", "no_leader"]);
 
 function settle({ calls, outlets }: Life, response: Extract<FromThread, { call: number }>): void {
-  const [call, opening] = [calls.get(response.call), outlets.get(response.call)];
+  const call = calls.get(response.call);
+  const opening = outlets.get(response.call);
   calls.delete(response.call);
   if (response.kind === "refused") {
     outlets.delete(response.call);

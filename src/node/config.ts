@@ -177,7 +177,8 @@ function contradictions(values: Partial<Values>): string[] {
   const ids = values.members?.map(({ id }) => id) ?? [];
   const peers = values.members?.map(({ peer }) => peer) ?? [];
   const above = (low: OptionName, high: OptionName, factor = 1) => {
-    const [a, b] = [values[low], values[high]];
+    const a = values[low];
+    const b = values[high];
     if (typeof a !== "number" || typeof b !== "number" || a * factor <= b) return [];
     return [
       `--${flagOf(high)} (${b}) must be at least ${factor === 1 ? "" : `${factor} times `}--${flagOf(low)} (${a})`,

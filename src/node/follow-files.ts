@@ -35,7 +35,9 @@ export class FollowedFiles {
     const start = this.#start(flag, files, reader);
     use(start.reading.value);
     this.#report(flag, start.reading.problems);
-    let [used, judged, judgedMs] = [start.texts.join("\0"), start.texts.join("\0"), performance.now()];
+    let used = start.texts.join("\0");
+    let judged = start.texts.join("\0");
+    let judgedMs = performance.now();
     const again = (texts: readonly string[]): void => {
       const text = texts.join("\0");
       if (text === judged && performance.now() - judgedMs < verdictMs) return;
@@ -76,7 +78,8 @@ export class FollowedFiles {
   /** Logs each problem once. */
   #report(flag: string, problems: readonly string[], what = "is in use, but has a mistake"): void {
     if (problems.length === 0) return void this.#problems.delete(flag);
-    const [verdict, reasons] = [`--${flag} ${what}`, problems.join("; ").replaceAll("\n", "; ")];
+    const verdict = `--${flag} ${what}`;
+    const reasons = problems.join("; ").replaceAll("\n", "; ");
     if (this.#problems.get(flag)?.reasons !== reasons)
       this.#logger.error({ event: "file", flag }, `${verdict}: ${reasons}`);
     this.#problems.set(flag, { verdict, reasons });

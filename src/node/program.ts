@@ -94,7 +94,8 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
     },
     onRemoved: () => removal.abort(),
     parseReturned: async (state, body) => {
-      const [command, node] = [parseReturned(state, body, rules), await starting];
+      const command = parseReturned(state, body, rules);
+      const node = await starting;
       await checkNewFields(node, command);
       const { clusterVersion } = node;
       return tokens.checkResponse(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);

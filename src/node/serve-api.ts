@@ -31,7 +31,9 @@ export async function serveApi(
   const { limits, logger, registry } = options;
   const loopback = new Loopback();
   const thread = new HostThread({
-    ...{ id: node.id, logger, registry },
+    id: node.id,
+    logger,
+    registry,
     limits: { sessionsMax: hostSessions, memoryBytes: hostMemory, bodyBytesMax: limits.bodyBytesMax },
     endpoints: async () => [await loopback.urlOf(server)],
   });

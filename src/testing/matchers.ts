@@ -3,6 +3,7 @@
  *
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { isDoneData } from "../../runs/format/format.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
@@ -52,9 +53,9 @@ export const matchers = {
   async toBeBlockedOn(given: GivenState, { recv, send, time }: Blocked): Promise<Matched> {
     const { ID, Selects } = await given;
     const wanted = [
-      ...(recv === undefined ? [] : [{ Op: 1, Chan: nameOf(recv) ?? undefined }]),
-      ...(send === undefined ? [] : [{ Op: 2, Chan: nameOf(send) ?? undefined }]),
-      ...(time === undefined ? [] : [{ Op: 3, ...(time !== true && { At: time }) }]),
+      ...(recv === undefined ? [] : [{ Op: caseOps.recv, Chan: nameOf(recv) ?? undefined }]),
+      ...(send === undefined ? [] : [{ Op: caseOps.send, Chan: nameOf(send) ?? undefined }]),
+      ...(time === undefined ? [] : [{ Op: caseOps.time, ...(time !== true && { At: time }) }]),
     ];
     const isLike = (one: object) => (other: object) =>
       Object.entries(one).every(([key, value]) => key in other && other[key as never] === value);

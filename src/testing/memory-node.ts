@@ -186,10 +186,10 @@ export class MemoryNode implements Node {
     Promise.reject(new SlctError("bad_request", "a cluster in memory has nothing to restore"));
 
   /** Leases last for their whole time here. */
-  workerHeartbeat: Node["workerHeartbeat"] = (workerHeartbeat) => (
-    this.#inspector.onWorkerHeartbeats([workerHeartbeat]),
-    workerHeartbeat
-  );
+  workerHeartbeat: Node["workerHeartbeat"] = (workerHeartbeat) => {
+    this.#inspector.onWorkerHeartbeats([workerHeartbeat]);
+    return workerHeartbeat;
+  };
   hangUp: Node["hangUp"] = () => undefined;
   ready: Node["ready"] = () => true;
   leads: Node["leads"] = () => true;
@@ -219,7 +219,8 @@ export class MemoryNode implements Node {
   #commit(command: Command): Committed {
     this.#index += 1;
     this.#nowMs = Math.max(this.#nowMs, this.#time.wallMs());
-    const [index, nowMs] = [this.#index, this.#nowMs];
+    const index = this.#index;
+    const nowMs = this.#nowMs;
     // A copy, as a log makes one: the caller's command and the stored records share no objects.
     const applied = this.#machine.apply({ index, nowMs, command: structuredClone(command) });
     const { outcome, effects } = applied;

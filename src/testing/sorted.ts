@@ -16,7 +16,8 @@ export class Sorted<T> {
   }
 
   add(item: T): void {
-    let [low, high] = [0, this.#items.length];
+    let low = 0;
+    let high = this.#items.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#isBefore(item, this.#items[middle] as T)) low = middle + 1;

@@ -271,7 +271,9 @@ export class TestCluster {
   async complete<T>(promise: Promise<T>, { within = "365 days" }: { readonly within?: Duration } = {}): Promise<T> {
     const end = this.time.now() + durationMs(within);
     let isOver = false;
-    const over = () => void (isOver = true);
+    const over = () => {
+      isOver = true;
+    };
     promise.then(over, over);
     while (!isOver) {
       await this.untilQuiescent();

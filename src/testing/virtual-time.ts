@@ -59,7 +59,10 @@ export class VirtualTime implements Time, Clock {
    * it fires after time has moved past it. So days can pass without a poll every 30 seconds.
    */
   readonly pollTime: Time = {
-    ...{ wallMs: this.now, nowMs: this.now, every: this.every, soon: this.soon },
+    wallMs: this.now,
+    nowMs: this.now,
+    every: this.every,
+    soon: this.soon,
     after: (ms, run) => this.#set(this.#patient, ms, run),
   };
 

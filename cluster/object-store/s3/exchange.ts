@@ -44,7 +44,9 @@ export async function exchange(outgoing: Outgoing, limits: ExchangeLimits, signa
     ...(asksFirst && { expect: "100-continue" }),
   };
   const request = requestOf(outgoing, headers, { signal, timeout: limits.silenceMsMax });
-  const sendBody = () => void (request.writableEnded || request.end(body));
+  const sendBody = () => {
+    if (!request.writableEnded) request.end(body);
+  };
   const timers = asksFirst ? [setTimeout(sendBody, continueMsMax)] : [];
   if (asksFirst) request.once("continue", sendBody);
   else sendBody();

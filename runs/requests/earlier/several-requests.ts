@@ -3,6 +3,7 @@
  *
  * Delete this file with its calls when those versions are no longer supported. `repairSelect` and `terminatingReason` go with it.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import type { Json, ResultOut, StateOut } from "../../../protocol/responses.js";
 import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
 import { resultChannel, splitId } from "../../../protocol/frozen/names.js";
@@ -10,7 +11,6 @@ import { inboxChannel, ownChannels } from "../../../protocol/names.js";
 import { channelPath, statePath } from "../../../protocol/paths.js";
 import { terminatingReason } from "../../format/pauses.js";
 import type { CaseBody, CloseItem, PatchBody, SelectBody } from "../../../protocol/requests.js";
-import { caseOps } from "../../format/operation.js";
 import { unreadSignalsMax, repairSelect } from "../../format/run.js";
 import { firstState, withMessage } from "../../format/start.js";
 import { isEnd, type RunView } from "../../views/summary.js";
@@ -171,17 +171,18 @@ export async function startAndTellInRounds(service: StateApi, call: StartAndTell
       body: { Cases, Choice: "order" },
       requestId: request && `${request}.${round}`,
     });
-  const wasOffered = (round: number) => request && select(round, [{ Op: 1, Chan: null }]).catch(ignoring("not_ready"));
+  const wasOffered = (round: number) =>
+    request && select(round, [{ Op: caseOps.recv, Chan: null }]).catch(ignoring("not_ready"));
 
   for (let round = 0, left = roundsMax; left > 0; round++) {
     // An inbox that belongs to the run goes with it, so no message is stored without a run.
     const inbox = await getChannel(service, Chan);
     const isOwned = inbox?.Owners?.includes(id) === true;
     const { Case, Error } = await select(round, [
-      { Op: 1, Chan: receipt ?? null },
-      { Op: 1, Chan: resultChannel(id) },
-      isOwned ? { Op: 2, Chan, Data } : { Op: 1, Chan: null },
-      { Op: 4 },
+      { Op: caseOps.recv, Chan: receipt ?? null },
+      { Op: caseOps.recv, Chan: resultChannel(id) },
+      isOwned ? { Op: caseOps.send, Chan, Data } : { Op: caseOps.recv, Chan: null },
+      { Op: caseOps.default },
     ]);
     if (Error) throw service.error("closed", `${Chan} is closed.`);
     if (Case === cases.sent || Case === cases.created) return Case === cases.created;

@@ -1,10 +1,10 @@
 /**
  * Reads the signals in the inboxes of a run, and those that a deleted child would take with it. It changes nothing.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import type { BufferOut, ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
-import { caseOps } from "../../format/operation.js";
 import { channelPath, pageMax } from "../../../protocol/paths.js";
 import { valuesIn, type Values } from "../../rules/rewind/values.js";
 import { storedSignalOf } from "../../format/run.js";

@@ -1,11 +1,12 @@
 /**
  * Collects the values that a rewind returns to a run, and those that it drops. runs/rules/rewind/values.ts decides which.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import type { Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
 import { replyChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
-import { caseOps, parseLabel } from "../../format/operation.js";
+import { parseLabel } from "../../format/operation.js";
 import { droppedLoops, unnotedSignals } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.js";

@@ -4,10 +4,11 @@
  * Such a child is never replaced once it has done something. A client applies this to the children that the journal shows as
  * awaited. A worker applies it to the cancelled ones, because only the code knows which of those it still waits for.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import { closedChannelOf, errorOf, readAs } from "../../format/format.js";
 import { cancelSelect, resultChannel, resultOwner } from "../../../protocol/frozen/names.js";
 import { isMessage, typeOf } from "../../../protocol/names.js";
-import { caseOps, namesChannel, parseLabel } from "../../format/operation.js";
+import { namesChannel, parseLabel } from "../../format/operation.js";
 import { owedBy, planCompensation, retriedRun } from "../../format/owed.js";
 import {
   startSelect,

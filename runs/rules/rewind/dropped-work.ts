@@ -1,10 +1,11 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
 import { isInboxOf } from "../../../protocol/names.js";
-import { caseOps, labelOf, stepNameIn } from "../../format/operation.js";
+import { labelOf, stepNameIn } from "../../format/operation.js";
 import type { AbortedStep, JournalEntry, LoopFrame, PastEntry, Received } from "../../format/run.js";
 import type { Rewind } from "./rewind.js";
 import { exchangeIn, receivedByLoops, withFailedIterations } from "./values.js";

@@ -1,9 +1,10 @@
 /**
  * Tells a person what a rewind repeats, with the keys that it uses for that.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
 import { isPrivateTo } from "../../../protocol/names.js";
-import { caseOps, stepNameIn } from "../../format/operation.js";
+import { stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";

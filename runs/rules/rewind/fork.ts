@@ -140,7 +140,8 @@ function branchBeside(op: string, other: string): string {
 function obstacleIn(kept: readonly JournalEntry[], all: readonly PastEntry[], id: string): string | undefined {
   const awaited = (entries: readonly PastEntry[]) =>
     new Set(entries.flatMap(({ is }) => casesIn(is).flatMap(({ Chan }) => resultOwner(Chan) ?? [])));
-  const [ended, needed] = [new Set(kept.flatMap(childEndedBy)), awaited(all)];
+  const ended = new Set(kept.flatMap(childEndedBy));
+  const needed = awaited(all);
   const started = kept.flatMap(({ is, child }) => {
     const operation = parseLabel(is);
     return operation?.kind === "spawn" ? [{ type: operation.name, child }] : [];

@@ -11,11 +11,12 @@
  * The other files of this folder say what follows from that: values.ts and children.ts for what lies outside the journal,
  * risks.ts for the refusals, dry-run.ts for the answer, and data.ts for what is stored. runs/rewind.ts makes the requests.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import { unpackRetries } from "../../format/failed-steps.js";
 import { errorOf, isOperation, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../../protocol/names.js";
-import { caseOps, labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
+import { labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
 import { isOwedMark, owedBy, planCompensation } from "../../format/owed.js";
 import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type StoredData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";

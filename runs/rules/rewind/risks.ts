@@ -1,9 +1,10 @@
 /**
  * The reasons to refuse a rewind that `force` overrules. Each one says what could happen, and what to do instead.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { caseOps, stepNameIn } from "../../format/operation.js";
+import { stepNameIn } from "../../format/operation.js";
 import { owedBy } from "../../format/owed.js";
 import { countText } from "../../views/phrase.js";
 import { marks, type JournalEntry } from "../../format/run.js";

@@ -4,11 +4,12 @@
  * Nobody sends a value twice, so it returns to the run. The exceptions are the values whose senders are dropped too. A client
  * applies this to the entries that it cuts off, and a worker to those that its probe drops, and to finished iterations.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import type { ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, readAs } from "../../format/format.js";
 import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";
-import { caseOps, parseLabel, stepNameIn } from "../../format/operation.js";
+import { parseLabel, stepNameIn } from "../../format/operation.js";
 import { childKey } from "../../format/random.js";
 import { storedSignalOf, type FailedIteration, type JournalEntry, type Received } from "../../format/run.js";
 

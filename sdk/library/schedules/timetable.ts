@@ -127,7 +127,8 @@ function fixedTimes(cron: string, timeZone: string): Times {
 /** The first moment at which the clock shows `wall` or a later time. */
 function reached(wall: number, offsetAt: (at: number) => number): number {
   const hasReached = (at: number) => at + offsetAt(at) >= wall;
-  let [early, late] = [wall - offsetAt(wall + dayMs), wall - offsetAt(wall - dayMs)];
+  let early = wall - offsetAt(wall + dayMs);
+  let late = wall - offsetAt(wall - dayMs);
   if (late <= early) return hasReached(late) ? late : early;
   // The clocks go forward on this day, and may jump over the time.
   if (hasReached(early)) return early;

@@ -56,7 +56,11 @@ const checkKinds: KindsOf<CheckOptions> = {
   types: listOf("names of workflows", text),
   ignore: listOf("names of workflows", text),
   interceptors: listOf("interceptors", record),
-  ...{ samples: atLeast(0), foreignMs: atLeast(0), codec: codecKind, onProgress: callable, signal: record },
+  samples: atLeast(0),
+  foreignMs: atLeast(0),
+  codec: codecKind,
+  onProgress: callable,
+  signal: record,
 };
 
 /**

@@ -154,7 +154,9 @@ export class Survey {
       usage?.noteCall(version, () => lineIn(new Error().stack));
     };
     const warnings = new Map<string, Problem>();
-    const warn = (warning: Problem | undefined) => void (warning && warnings.set(warning.text, warning));
+    const warn = (warning: Problem | undefined) => {
+      if (warning) warnings.set(warning.text, warning);
+    };
     const guard = {
       mode: "warn" as const,
       report: (text: string) => warn({ code: "not_repeatable", text, isWarning: true }),
@@ -189,7 +191,10 @@ export class Survey {
   /** A task has no journal to fit. Workers can share a queue without sharing its activities, so a missing one is a warning. */
   #task(read: Read): void {
     const queue = this.#options.definitions.find(({ name, task }) => task && name === read.data.process);
-    if (queue === undefined) return void (this.counts.skipped += 1);
+    if (queue === undefined) {
+      this.counts.skipped += 1;
+      return;
+    }
     const text = queue.lacks?.(read.data.input);
     this.#note(read, "open", text === undefined ? undefined : { code: "no_activity", text, isWarning: true });
   }

@@ -106,7 +106,8 @@ export class Usage {
   }
 
   #ofVersion(version: string): CheckFinding {
-    const [open, planned] = [this.open.versions.get(version), this.planned.versions.get(version)];
+    const open = this.open.versions.get(version);
+    const planned = this.planned.versions.get(version);
     const owing = this.owing.versions.get(version);
     const finding = (why: string) => this.#finding({ code: "version", version }, open ?? planned ?? owing, why);
     if (open) return finding(`${counted(open.count, "open run")} ${open.count === 1 ? "needs" : "need"} it`);

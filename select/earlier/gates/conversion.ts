@@ -98,7 +98,8 @@ function replaceSelect(txn: Txn, run: Draft, old: Select, spec: SelectSpec): voi
 
 /** A permit watches its run, or has a notice for its gate. A notice that has arrived counts with the gate. */
 function convertPermit(txn: Txn, draft: Draft): void {
-  const [data, space] = [fieldsOf(parse(dataOf(txn, draft.now))), namespaceOf(draft.id)];
+  const data = fieldsOf(parse(dataOf(txn, draft.now)));
+  const space = namespaceOf(draft.id);
   const [select] = draft.now.selects;
   const first = select?.cases[0];
   removeState(txn, draft);
@@ -107,7 +108,8 @@ function convertPermit(txn: Txn, draft: Draft): void {
     if (site && !select?.result) countNotice(site, parse(first.data), txn.nowMs);
     return;
   }
-  const [{ gate, until }, ticket] = [data, ticketIn(data)];
+  const { gate, until } = data;
+  const ticket = ticketIn(data);
   const site = isName(gate) && namespaceOf(gate) === "" ? siteOf(txn, space + gate) : undefined;
   if (!site || !ticket) return;
   const hasEnded = select?.result?.chan === space + resultChannel(ticket.id);
@@ -116,7 +118,8 @@ function convertPermit(txn: Txn, draft: Draft): void {
 
 /** @param data that of the gate, if it is no longer stored */
 function siteOf(txn: Txn, gate: StateId, data?: Fields): Site | undefined {
-  const [name, state] = [poolOf(gate), peekState(txn, gate)];
+  const name = poolOf(gate);
+  const state = peekState(txn, gate);
   if (name === undefined) return undefined;
   const pool = changePool(txn, poolId(name));
   const { bound } = data ?? fieldsOf(state && parse(dataOf(txn, state)));
@@ -164,7 +167,8 @@ function countResult(txn: Txn, site: Site, { chan, data, atMs }: Result): void {
   const ticket = chan?.startsWith(`${site.gate}/~`) ? ticketIn(parse(data)) : undefined;
   if (ticket === undefined) return;
   site.pool.fallback = boundIn(ticket);
-  const [isQueued, { spentAfterMs }] = [readQueueChannel(chan) !== undefined, spentAfter(ticket)];
+  const isQueued = readQueueChannel(chan) !== undefined;
+  const { spentAfterMs } = spentAfter(ticket);
   if (isQueued && ticket.weight === undefined)
     adopt(txn, site, { ticket, untilMs: spentAfterMs === undefined ? undefined : atMs + spentAfterMs });
   else if (isQueued || ticket.full !== "drop") requeue(txn, site, ticket);
@@ -194,7 +198,8 @@ interface Holder {
 /** The run has passed the gate. It gets its place if it still has its permit. Otherwise it may count as a start. */
 function adopt(txn: Txn, site: Site, { ticket, hasEnded, untilMs }: Holder): void {
   const space = namespaceOf(site.gate);
-  const [as, weight] = [space + passOf(ticket), ticket.weight || undefined];
+  const as = space + passOf(ticket);
+  const weight = ticket.weight || undefined;
   const { closed } = openChan(txn, as);
   if (closed && parse(closed.value) !== true) return;
   const isValid = !closed && !hasEnded && txn.nowMs < (untilMs ?? Infinity);

@@ -68,7 +68,9 @@ export function ticketIn(value: unknown): Ticket | undefined {
   const { id, permit, pass, priority, weight, full, withinMs } = fieldsOf(value);
   if (!isName(id) || !isName(permit)) return undefined;
   return {
-    ...{ ...boundIn(value), id, permit },
+    ...boundIn(value),
+    id,
+    permit,
     ...(isName(pass) && { pass }),
     ...(Number.isSafeInteger(priority) && { priority: priority as number }),
     ...(isCount(weight) && { weight }),

@@ -93,7 +93,8 @@ export function spentAfter({ periodMs, withinMs }: Ticket): { spentAfterMs?: num
 function restsOf({ selects }: SpawnSpec): Rest[] {
   const restOf = (one: CaseSpec): Rest[] => {
     if (one.op !== "send") return [];
-    const [pool, { holdMs }] = [poolOf(gateAt(one.chan, "in") ?? ""), fieldsOf(parse(one.data))];
+    const pool = poolOf(gateAt(one.chan, "in") ?? "");
+    const { holdMs } = fieldsOf(parse(one.data));
     return pool && isCount(holdMs) ? [{ ...pool, forMs: holdMs }] : [];
   };
   return selects.flatMap(({ cases }) => cases.flatMap(restOf));

@@ -98,7 +98,8 @@ export function addTokens(program: Command): void {
     .option("--waits <n>", "at most so many requests that wait on each node", whole(1))
     .option("--states <n>", "at most so many states", whole(1))
     .action((name, rights, command) => {
-      const [made, out] = [newToken(name, rights), outputOf(command)];
+      const made = newToken(name, rights);
+      const out = outputOf(command);
       out.warn("The token, which is shown only now, and its line for the tokens file:\n");
       return out.format === "json" ? out.json(made) : out.write(`${made.Token}\n${made.Line}\n`);
     });

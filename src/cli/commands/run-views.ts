@@ -115,7 +115,9 @@ async function readRun({ client, out, signal, suggest }: Shell, id: string, opti
   const run = await client.getRun(id, { signal });
   if (out.format === "name") return `${out.plain(id)}\n`;
   const tree = await readTree(client, run, {
-    ...{ last, signal, values: full || !isTable ? "full" : "cut" },
+    last,
+    signal,
+    values: full || !isTable ? "full" : "cut",
     childrenMax: children ? childrenMax.unfolded : isTable ? childrenMax.folded : 0,
   });
   if (isTable) return runText(run, tree, { nowMs: Date.now(), columns: out.columns, last, full, children }, suggest);

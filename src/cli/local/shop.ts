@@ -111,7 +111,8 @@ const waitingFor = (name: string, other: string) =>
     await p.step("read the books", () => ask(80, true));
     await p.result(`${other}/${p.info.key}`);
   });
-const [ledger, audit] = [waitingFor("ledger", "audit"), waitingFor("audit", "ledger")];
+const ledger = waitingFor("ledger", "audit");
+const audit = waitingFor("audit", "ledger");
 
 /** The order that waits for its approval. */
 export const largeOrder = "order/1042";

@@ -68,7 +68,8 @@ function rowsOf(timeline: Timeline, walk: { tree: Tree; layout: Layout; shown: S
 /** Notes follow the cells as long as they fit, and go on below. */
 function linesOf(row: Row, { start, below }: { start: string; below: string }, { columns, full }: Layout): string[] {
   const lines: string[] = [];
-  let [line, separator] = [start, ""];
+  let line = start;
+  let separator = "";
   for (const note of row.notes.map(visible)) {
     if (stringWidth(line + separator + note) > columns) {
       lines.push(line);

@@ -82,7 +82,8 @@ async function readEnd(client: Reader, ID: string, { last, values, signal }: Ext
     read.unshift(page);
     if ((count += page.Records.length) >= last) break;
   }
-  const [Totals, Missing] = [read.at(-1)?.Totals, read.find((page) => page.Missing)?.Missing];
+  const Totals = read.at(-1)?.Totals;
+  const Missing = read.find((page) => page.Missing)?.Missing;
   const Records = read.flatMap((page) => page.Records);
   return { ID, Records, ...(Totals && { Totals }), ...(Missing && { Missing }), Complete: read[0]?.Cursor === null };
 }

@@ -132,7 +132,9 @@ function senderLines({ Op, Chan, Partners, Routine }: WaitOut, { ID, KnownSince 
   const name = (one: PartnerOut) => (one.Kind === "request" ? "a client" : partyText(one) + status(one));
   const who = (...reasons: readonly PartnerOut["Because"][]) =>
     Partners.flatMap((one) => (reasons.includes(one.Because) ? name(one) : [])).join(", ");
-  const [holders, earlier, usual] = [who("holder"), who("earlier"), who("similar")];
+  const holders = who("holder");
+  const earlier = who("earlier");
+  const usual = who("similar");
   if (!isInboxOf(ID, Chan ?? "")) return [holders && `  it is up to ${holders}`];
   return [
     earlier ? `  the last ones came from ${earlier}` : `  none has come in the last ${since(KnownSince)}`,

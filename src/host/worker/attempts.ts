@@ -203,7 +203,8 @@ class Publications {
     { onStored, onRefused }: { readonly onStored: () => void; readonly onRefused: () => void },
   ): void {
     const text = JSON.stringify(Value);
-    const [length, weight] = [text.length, weightOf(text) + valueWeight];
+    const length = text.length;
+    const weight = weightOf(text) + valueWeight;
     const refuse = (error: unknown) => this.refuse(error, onRefused);
     if (this.#waiting + length > waitingLengthMax) {
       const message = `more than ${waitingLengthMax} characters of published values wait: await publish at times`;

@@ -25,7 +25,12 @@ export function caseOf(
   onResult: (result: ResultOut) => void,
 ): Case<unknown> {
   const one = plainCaseOf(wire, p, branches);
-  return Object.assign({}, one, { read: (result: ResultOut) => (onResult(result), one.read(result)) });
+  return Object.assign({}, one, {
+    read: (result: ResultOut) => {
+      onResult(result);
+      return one.read(result);
+    },
+  });
 }
 
 function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<unknown> {

@@ -37,8 +37,21 @@ type Settle = (outcome: Outcome & { readonly Done?: boolean }) => void;
 
 /** How many numbers of its branch a command uses. */
 const numbers: Readonly<Record<NewOperation["Do"], number>> = {
-  ...{ step: 1, select: 1, call: 1, spawn: 1, branch: 1, item: 1, promise: 1, loop: 1, map: 1 },
-  ...{ resolve: 1, cancel: 1, make: 1, close: 1, tell: 2, ask: 3 },
+  step: 1,
+  select: 1,
+  call: 1,
+  spawn: 1,
+  branch: 1,
+  item: 1,
+  promise: 1,
+  loop: 1,
+  map: 1,
+  resolve: 1,
+  cancel: 1,
+  make: 1,
+  close: 1,
+  tell: 2,
+  ask: 3,
 };
 
 const inputHashLength = 8;
@@ -266,9 +279,11 @@ export class Commands {
     const operation = "Op" in command ? this.#branches.operation(command.Op) : undefined;
     switch (command.Do) {
       case "interrupt":
-        return void (operation && interrupt(instance, operation, this.#timer, command.Return));
+        if (operation) interrupt(instance, operation, this.#timer, command.Return);
+        return undefined;
       case "drop":
-        return void (operation && drop(instance, operation, command));
+        if (operation) drop(instance, operation, command);
+        return undefined;
       case "refuse":
         return void refuse(instance, operation, command);
       case "reply":
@@ -277,7 +292,9 @@ export class Commands {
         return void operation.asked.reply(command.Value ?? null);
       case "finish": {
         const branch = this.#branches.get(command.Op);
-        return void (branch.map ? finishMap(branch, instance) : finishItem(branch, instance, command.Failed ?? false));
+        if (branch.map) finishMap(branch, instance);
+        else finishItem(branch, instance, command.Failed ?? false);
+        return undefined;
       }
       case "defer":
         return this.#defer(command);

@@ -1,10 +1,11 @@
 /**
  * Writes the events of a run, and guesses those that its replay has still to give. A guess is right only if it is the same text.
  */
+import { caseOps } from "../../../protocol/case-ops.js";
 import { isOperation, readEntry, type WaitEntry } from "../../../runs/format/format.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
-import { caseOps, parseLabel } from "../../../runs/format/operation.js";
+import { parseLabel } from "../../../runs/format/operation.js";
 import { placeName, type JournalEntry, type StoredSignal } from "../../../runs/format/run.js";
 import { clockAfter, comingEntries, drawingEpoch, type Run } from "../../../sdk/interpreter/for-code.js";
 import { readError } from "../../../sdk/values/errors.js";

@@ -75,7 +75,11 @@ export class Execution implements RemoteCode {
     instance.remote = this;
     attempts.opened(this.id);
     const Start = {
-      ...{ ID: this.id, Workflow: p.info.name, Version: p.info.version, Input: toWire(input), Headers: run.headers },
+      ID: this.id,
+      Workflow: p.info.name,
+      Version: p.info.version,
+      Input: toWire(input),
+      Headers: run.headers,
       Seed: secret(run.data.seed, "code", ""),
       Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
       ...present({ ScheduledAt: run.data.retried?.scheduledAt }),

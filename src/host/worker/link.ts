@@ -143,7 +143,8 @@ export class Link {
 
   async #flush(): Promise<void> {
     while (this.#unsent.length > 0) {
-      let [count, length] = [0, 0];
+      let count = 0;
+      let length = 0;
       while (count < this.#unsent.length && length < chunkLength) length += (this.#unsent[count++] as string).length;
       await this.#outlet.write(this.#unsent.splice(0, count).join(""));
       this.unsentLength -= length;

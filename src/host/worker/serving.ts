@@ -67,7 +67,9 @@ export class Serving {
     const inheritance = (this.#inheritance = new Inheritance(worker, Attempts, restoreOf(client)));
     const hooks = {
       opening: inheritance.resumed.bind(inheritance),
-      noContact: (error: unknown) => void (isSlctError(error, "unauthorized", "forbidden") && onEnd(error)),
+      noContact: (error: unknown) => {
+        if (isSlctError(error, "unauthorized", "forbidden")) onEnd(error);
+      },
     };
     // In virtual time a worker with a `Lease` has no heartbeats, and its requests come at no particular time.
     const mayHaveHeartbeats = lease === undefined || clock === undefined;
@@ -82,7 +84,9 @@ export class Serving {
     if (reports.kinds.length > 0) runtime.reports.observer = observerOf(reports);
     reportLoad(reports, () => ({ Slots: settings.concurrency, Running: driver.running }), signal);
     const unwatch = watch?.(driver);
-    const strays = setTimeout(() => void (hello.Resumed && this.#takeStrays()), straysAfterMs);
+    const strays = setTimeout(() => {
+      if (hello.Resumed) this.#takeStrays();
+    }, straysAfterMs);
     signal.addEventListener("abort", () => {
       clearTimeout(strays);
       declaring.stop();

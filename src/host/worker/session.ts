@@ -119,8 +119,13 @@ export class Session implements Surroundings {
 
   numbersFor(execution: Execution): Numbers {
     return {
-      take: () => (this.#executions.set(++this.#count, execution), this.#count),
-      forget: (Run) => void (this.#executions.delete(Run) && this.link.send({ Is: "forget", Run })),
+      take: () => {
+        this.#executions.set(++this.#count, execution);
+        return this.#count;
+      },
+      forget: (Run) => {
+        if (this.#executions.delete(Run)) this.link.send({ Is: "forget", Run });
+      },
     };
   }
 
@@ -141,7 +146,9 @@ export class Session implements Surroundings {
       report: (report) => this.link.send(report),
       onEnd: (refusal) => this.end(refusal ? endOf(refusal) : stopped),
     });
-    return () => void (this.#serving = begin());
+    return () => {
+      this.#serving = begin();
+    };
   }
 
   async #prepareCheck({ client }: Connection): Promise<() => void> {

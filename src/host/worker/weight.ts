@@ -3,7 +3,9 @@
  */
 import { SlctError } from "../../../sdk/values/errors.js";
 
-const [brace, bracket, comma] = [0x7b, 0x5b, 0x2c];
+const brace = 0x7b;
+const bracket = 0x5b;
+const comma = 0x2c;
 const containerWeight = 40;
 const itemWeight = 4;
 

@@ -38,7 +38,12 @@ const schemas: Readonly<Record<keyof Bodies, SchemaObject>> = {
   kill: object({ Worker: text }, ["Worker"]),
   explore: object(
     {
-      ...{ Worker: text, Deploy: text, Runs: whole, Seed: whole, Plan: text, Cancel: flag },
+      Worker: text,
+      Deploy: text,
+      Runs: whole,
+      Seed: whole,
+      Plan: text,
+      Cancel: flag,
       FailSteps: { anyOf: [flag, { type: "array", items: text }] },
     },
     ["Worker"],

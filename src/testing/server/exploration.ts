@@ -43,7 +43,8 @@ export class Exploration {
     this.#stage = stage;
     checkPlan(Plan);
     const tracked = (worker: string) => stage.definitionsOf(worker).map((one) => this.#tracked(one));
-    const [workflows, deploy] = [tracked(Worker), Deploy === undefined ? undefined : tracked(Deploy)];
+    const workflows = tracked(Worker);
+    const deploy = Deploy === undefined ? undefined : tracked(Deploy);
     const given = present({ deploy, runs: Runs, seed: Seed, plan: Plan, failSteps: FailSteps, cancel: Cancel });
     this.first = this.#progress();
     const { largeValues } = stage;

@@ -72,7 +72,8 @@ export class Gateway {
   }
 
   async pass(req: Request, res: Outgoing): Promise<void> {
-    const [body, waitMs] = [await buffer(req), waitMsOf(req)];
+    const body = await buffer(req);
+    const waitMs = waitMsOf(req);
     const passage = { req, res, body, worker: workerOf(req), life: new AbortController() };
     this.checkAlive(passage.worker);
     this.#open.add(passage);

@@ -70,8 +70,14 @@ export class TestServer {
     post("clusters", (body) => this.#addChild(body));
     post("advance", async ({ For = 0 }) => ({ Now: await this.#gateway.advance(For) }));
     post("waited", ({ RealMs }) => ({ Moves: this.#addRealTime(RealMs ?? Infinity) }));
-    post("value-store", ({ Down }) => (this.#setValueStore(Down), {}));
-    post("kill", ({ Worker }) => (this.#kill(Worker), {}));
+    post("value-store", ({ Down }) => {
+      this.#setValueStore(Down);
+      return {};
+    });
+    post("kill", ({ Worker }) => {
+      this.#kill(Worker);
+      return {};
+    });
     post("explore", (body) => this.#explore(body));
     post("explore/next", (verdict) => {
       if (this.#exploration?.isPlaying) return this.#exploration.next(verdict);

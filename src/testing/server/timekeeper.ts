@@ -42,7 +42,10 @@ export class Timekeeper {
       if (!isLimited && next > endMs) throw await this.#stuck("Nothing more can happen");
       if (!isLimited && ++timers > unlimited.timersMax)
         throw await this.#stuck(`The wait has no time limit, and goes on after ${unlimited.timersMax} timers`);
-      if (next <= endMs) return (time.step(next), true);
+      if (next <= endMs) {
+        time.step(next);
+        return true;
+      }
       await cluster.advance(Math.max(0, endMs - time.now()));
       [isLimited, endMs] = [false, endMs + unlimited.ms];
       return true;
