@@ -1,4 +1,7 @@
 import tseslint from "typescript-eslint";
+import { clarity, densePatterns } from "./tools/lint/clarity.js";
+
+const noEnums = { selector: "TSEnumDeclaration", message: "Use a union." };
 
 export default tseslint.config(
   { ignores: ["dist/", "commonjs/", "test/released/", "node_modules/", ".slct/"] },
@@ -14,7 +17,17 @@ export default tseslint.config(
       "@typescript-eslint/consistent-type-imports": "error",
       // A name for a type that is derived from a schema.
       "@typescript-eslint/no-empty-object-type": ["error", { allowInterfaces: "with-single-extends" }],
-      "no-restricted-syntax": ["error", { selector: "TSEnumDeclaration", message: "Use a union." }],
+      "no-restricted-syntax": ["error", noEnums],
+    },
+  },
+  {
+    files: ["{api,cluster,console,protocol,raft,runs,scripts,sdk,select,src}/**/*.{ts,tsx}"],
+    // These show requests as they are on the wire.
+    ignores: ["api/openapi/examples.ts"],
+    plugins: { clarity },
+    rules: {
+      "no-restricted-syntax": ["error", noEnums, ...densePatterns],
+      "clarity/no-nested-ternary-on-one-line": "error",
     },
   },
   {
