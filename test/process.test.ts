@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
-const module = join(import.meta.dirname, "..", "dist", "src", "process.js");
+const module = join(import.meta.dirname, "..", "dist", "src", "node", "process.js");
 /** More than fits into the pipe and the memory for waiting lines. */
 const lines = 20_000;
 const program = `

@@ -1,7 +1,7 @@
 /** A run whose commit meets the quota `states=` of its worker's token. */
 import { expect, test } from "vitest";
 import { createClient } from "../../sdk/client.js";
-import { batch, process, worker } from "../../sdk/sdk.js";
+import { batch, workflow, worker } from "../../sdk/sdk.js";
 import { TokenFixture } from "./token-fixture.js";
 
 const api = new TokenFixture();
@@ -10,12 +10,12 @@ test("a window and a parent name the quota, repeat no step, and continue when th
   api.use({ shop: "write shop: states=2" });
   const client = createClient({ endpoints: api.server.url, namespace: "shop", token: "shop" });
   let steps = 0;
-  const child = process("child", { version: 1 }, (_, input: number[]) => Promise.resolve(input));
-  const parent = process("parent", { version: 1 }, async (p) => p.call(child, [await p.step("count", () => ++steps)]));
+  const child = workflow("child", { version: 1 }, (_, input: number[]) => Promise.resolve(input));
+  const parent = workflow("parent", { version: 1 }, async (p) => p.call(child, [await p.step("count", () => ++steps)]));
   const rows = batch("rows", child, { maxSize: 1, maxWait: "1h" });
   await rows.add(client, "1", 7);
   await client.start(parent, null, { id: "1" });
-  const working = worker({ processes: [rows, parent, child], client, grace: 0, warn: () => undefined });
+  const working = worker({ workflows: [rows, parent, child], client, grace: 0, warn: () => undefined });
   try {
     for (const id of ["rows/1", "parent/1"])
       await expect

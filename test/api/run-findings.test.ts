@@ -2,7 +2,7 @@
  * The problems of runs as findings (docs/api/inspection.md), with real workers.
  */
 import { expect, test } from "vitest";
-import { activity, implement, process, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
+import { activity, implement, workflow, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, change, run } from "./run-fixture.js";
 
@@ -10,7 +10,7 @@ useTestCluster({ namespace: "shop" });
 
 const worker = (options: WorkerOptions) => cluster.worker({ warn: () => undefined, cached: 0, ...options });
 const order = (version: number, code: (p: ProcessContext) => PromiseLike<unknown> = (p) => p.inbox("go"), more = {}) =>
-  process<undefined, unknown>("order", { version, ...more }, code);
+  workflow<undefined, unknown>("order", { version, ...more }, code);
 const findings = async (query = "") => (await ask(`GET /findings?prefix=shop:${query}`)).body.Findings ?? [];
 const Members = ["shop:order/1"];
 const failing = (p: ProcessContext) =>
@@ -34,13 +34,13 @@ test("no worker: one finding for a type, which hides no other, until a worker po
   }
   expect(paged).toEqual([mail, orders, failed]);
 
-  worker({ processes: [order(1)] });
+  worker({ workflows: [order(1)] });
   await cluster.untilQuiescent();
   expect(await findings()).toEqual([mail, failed]);
 });
 
 test("no version, and no such activity; a version that migrates counts", async () => {
-  worker({ processes: [order(5), order(6)], activities: [implement(activity<null, null>("ocr", "scan"), () => null)] });
+  worker({ workflows: [order(5), order(6)], activities: [implement(activity<null, null>("ocr", "scan"), () => null)] });
   await change(`PUT ${run("order/1")}`, { CodeVersion: 7 });
   await change(`PUT ${run("ocr/1")}`, { Activity: "read" });
   await cluster.advance("2s");
@@ -50,7 +50,7 @@ test("no version, and no such activity; a version that migrates counts", async (
     { Kind: "no_version", Problem: "no_version", Members, Error },
   ]);
   expect((await ask(`GET ${run("order/1")}`)).body.Problem).toMatchObject({ Code: "no_version", Message: Error });
-  worker({ processes: [order(8, undefined, { migrate: () => ({}) })] });
+  worker({ workflows: [order(8, undefined, { migrate: () => ({}) })] });
   await cluster.untilQuiescent();
   expect(await findings("order/")).toEqual([]);
 });
@@ -59,7 +59,7 @@ test.each([
   ["with its label", {}],
   ["without room for its label", Object.fromEntries(Array.from({ length: 16 }, (_, n) => [`l${n}`, "x"]))],
 ])("a step that is retried, after `older`: %s", async (_, Labels) => {
-  worker({ processes: [order(1, failing)] });
+  worker({ workflows: [order(1, failing)] });
   await change(`PUT ${run("order/1")}`, { Labels });
   await cluster.advance("30s");
   expect(await findings()).toEqual([]);
@@ -70,10 +70,10 @@ test.each([
 });
 
 test("changed code", async () => {
-  const first = worker({ processes: [order(1, (p) => p.step("reserve", () => 1).then(() => p.inbox("go")))] });
+  const first = worker({ workflows: [order(1, (p) => p.step("reserve", () => 1).then(() => p.inbox("go")))] });
   await change(`PUT ${run("order/1")}`);
   await first.stop();
-  worker({ processes: [order(1, (p) => p.step("charge", () => 1))] });
+  worker({ workflows: [order(1, (p) => p.step("charge", () => 1))] });
   await change(`POST ${run("order/1")}/tell`, { Inbox: "go" });
   await cluster.advance("1h");
   const Error = expect.stringMatching(/reserve.+charge/) as unknown;

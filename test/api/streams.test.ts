@@ -1,14 +1,14 @@
 /** The route of docs/api/streams.md. Who may use it: access.test.ts. */
 import { expect, test } from "vitest";
 import type { StreamOut } from "../../runs/format/streams.js";
-import { encrypted, process } from "../../sdk/sdk.js";
+import { encrypted, workflow } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, run } from "./run-fixture.js";
 
 useTestCluster({ namespace: "shop" });
 
 /** It publishes each list of words that it is told in one step, until the list is empty. */
-const talk = process("talk", { version: 1 }, async (p) => {
+const talk = workflow("talk", { version: 1 }, async (p) => {
   for (let words: string[]; (words = await p.inbox<string[]>("say")).length > 0;)
     await p.step("say", async ({ publish }) => {
       for (const word of words) await publish("words", word, { buffered: true });
@@ -34,7 +34,7 @@ function events(lastId?: string): Promise<Response> {
 }
 
 test("pages have limits, wait for a value, and write nothing", async () => {
-  quietWorker({ processes: [talk] });
+  quietWorker({ workflows: [talk] });
   await say(Array.from({ length: 1200 }, (_, n) => `${n}`));
   await say(Array.from({ length: 5 }, () => "x".repeat(400_000)));
   const index = async () => (await ask(`GET ${path}?limit=1`)).headers.get("slct-index");
@@ -61,7 +61,7 @@ test("pages have limits, wait for a value, and write nothing", async () => {
 });
 
 test("events go on after their last ID, have heartbeats, and stop a browser after the end", async () => {
-  quietWorker({ processes: [talk] });
+  quietWorker({ workflows: [talk] });
   await say(["a", "b"]);
   const { Run } = await page();
   const text = (await events(`${Run}:1`)).text();
@@ -79,7 +79,7 @@ test("events go on after their last ID, have heartbeats, and stop a browser afte
 });
 
 test("a reader of a run that is gone gets nothing of the next one, also in the same millisecond", async () => {
-  quietWorker({ processes: [talk] });
+  quietWorker({ workflows: [talk] });
   await say(["a"]);
   const { Run } = await page();
   const following = (await events()).text();
@@ -93,7 +93,7 @@ test("a reader of a run that is gone gets nothing of the next one, also in the s
 
 test("encoded batches are passed on", async () => {
   const codec = encrypted(new Uint8Array(16));
-  quietWorker({ processes: [talk], codec });
+  quietWorker({ workflows: [talk], codec });
   for (const word of "abc") await say([word], cluster.newClient({ codec }));
   const Batches = [1, 2].map((Offset) => ({ Offset, Encoded: { codec: "aes-gcm:1" } }));
   expect(await page("from=1")).toMatchObject({ Values: [], Batches, Next: 3 });

@@ -3,7 +3,7 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { leaseMsOf } from "../../api/wire/query.js";
-import { process } from "../../sdk/sdk.js";
+import { workflow } from "../../sdk/sdk.js";
 import { createTestCluster } from "../../src/testing/testing.js";
 
 const callback = (For: number | string) => ({ Type: 1, URI: "http://worker", Retry: { For } });
@@ -42,7 +42,7 @@ test("the SDK causes no such warning", async () => {
   onTestFinished(() => cluster.close());
   const warnings: string[] = [];
   const client = cluster.newClient({ onWarning: (one) => warnings.push(one) });
-  const order = process("order", { version: 1 }, () => Promise.resolve());
+  const order = workflow("order", { version: 1 }, () => Promise.resolve());
   await client.start(order, null, { id: "1", timeout: 600 });
   const headers = { "content-type": "application/json" };
   const body = JSON.stringify({ CodeVersion: 1, Callback: callback("10m") });

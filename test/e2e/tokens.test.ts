@@ -11,7 +11,7 @@ import { env } from "node:process";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { hashOf } from "../../api/access/tokens.js";
 import { createClient, isSlctError } from "../../sdk/client.js";
-import { object, process, worker } from "../../sdk/sdk.js";
+import { object, workflow, worker } from "../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "./harness.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-tokens-"));
@@ -40,7 +40,7 @@ test("processes and objects need their own names only", async () => {
     { version: 1 },
     { initial: () => 0, handlers: { add: (o, n: number) => (o.state += n) } },
   );
-  const order = process<number, number>("order", { version: 1 }, async (p, n) => {
+  const order = workflow<number, number>("order", { version: 1 }, async (p, n) => {
     const given = p.promise<number>();
     await p.step("give", () => client.resolve(given.id, n));
     const chan = p.chan<number>(1);
@@ -48,7 +48,7 @@ test("processes and objects need their own names only", async () => {
     return p.call(account.of("ann").add, await p.recv(chan));
   });
   const client = clientOf("shop");
-  const running = worker({ client, processes: [order, ...account.processes] });
+  const running = worker({ client, workflows: [order, ...account.workflows] });
   expect(await client.result(await client.start(order, 7))).toBe(7);
   await running.stop();
   await expect(client.getState("other")).rejects.toSatisfy((error) => isSlctError(error, "forbidden"));

@@ -1,12 +1,12 @@
 /** Counts and timelines say no more than they know. */
 import { expect, test } from "vitest";
-import { process } from "../../sdk/sdk.js";
+import { workflow } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 
 useTestCluster();
 
-const child = process("child", { version: 1 }, (p) => p.sleep("1h"));
-const parent = process("parent", { version: 1 }, (p) => p.call(child, null, { id: "1" }));
+const child = workflow("child", { version: 1 }, (p) => p.sleep("1h"));
+const parent = workflow("parent", { version: 1 }, (p) => p.call(child, null, { id: "1" }));
 
 test("states that are no runs do not count", async () => {
   const { client } = cluster;
@@ -28,7 +28,7 @@ test.for(["terminate", "cancel"] as const)(
   "after %s, only the wait for a child is shown as cancelled",
   async (verb) => {
     const { client } = cluster;
-    quietWorker({ processes: [parent, child] });
+    quietWorker({ workflows: [parent, child] });
     const { id } = await client.start(parent, null);
     await cluster.untilQuiescent();
     await client[verb](id);

@@ -2,12 +2,12 @@
 import { beforeEach, expect, test } from "vitest";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { schedules, scheduler } from "../../sdk/schedules.js";
-import { process } from "../../sdk/sdk.js";
+import { workflow } from "../../sdk/sdk.js";
 import { cluster, failureOf, listOf, useTestCluster } from "../sdk/cluster-fixture.js";
 
 useTestCluster();
 
-const sync = process("sync", { version: 1, concurrency: 5 }, (p) => p.sleep("90m"));
+const sync = workflow("sync", { version: 1, concurrency: 5 }, (p) => p.sleep("90m"));
 const plans = () => schedules(cluster.client);
 const set = () => cluster.complete(plans().set("s", sync, null, { every: "1h", overlap: "queue" }));
 const idsOf = async (filter: object) => (await cluster.client.listRuns(filter)).Runs.map(({ ID }) => ID);
@@ -15,7 +15,7 @@ const first = "sync/s-2030-01-01T01:00:00.000Z";
 const queued = "slct.schedule.queued/s-2030-01-01T02:00:00.000Z";
 
 beforeEach(async () => {
-  cluster.worker({ processes: [sync, ...scheduler.processes] });
+  cluster.worker({ workflows: [sync, ...scheduler.workflows] });
   await set();
   await cluster.advance("121m");
 });

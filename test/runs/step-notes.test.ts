@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { summarize } from "../../runs/format/step-summary.js";
 import { tokensOf } from "../../runs/views/timeline-tokens.js";
-import { activity, encrypted, implement, process, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
+import { activity, encrypted, implement, workflow, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, startWorker } from "./fixture.js";
 
@@ -17,8 +17,8 @@ type Code = (p: ProcessContext) => Promise<unknown>;
 /** Runs `code`, and then waits. */
 async function start(code: Code, keep: "timeline" | "result" = "timeline"): Promise<string[]> {
   const warnings: string[] = [];
-  const main = process("main", { version: 1, keep }, (p) => code(p).then(() => p.inbox("go")));
-  startWorker({ processes: [main], warn: (line) => void warnings.push(line) });
+  const main = workflow("main", { version: 1, keep }, (p) => code(p).then(() => p.inbox("go")));
+  startWorker({ workflows: [main], warn: (line) => void warnings.push(line) });
   await cluster.client.start(main, null, { id: "1" });
   await pass(10);
   return warnings;
@@ -108,8 +108,8 @@ test.each(["timeline", "result"] as const)("any step can be hidden, or have a su
 test("a codec covers the notes", async () => {
   const codec = encrypted(new Uint8Array(32));
   const client = cluster.newClient({ codec });
-  const main = process("main", { version: 1 }, withNotes);
-  cluster.worker({ processes: [main], codec });
+  const main = workflow("main", { version: 1 }, withNotes);
+  cluster.worker({ workflows: [main], codec });
   await cluster.complete(client.result(await client.start(main, null, { id: "1" })));
   expect(await steps("main/1", client)).toEqual(rated);
   expect(JSON.stringify(await cluster.client.getState("main/1"))).not.toMatch(/score|inputTokens/);

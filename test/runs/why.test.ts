@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { keyPart } from "../../protocol/frozen/limits.js";
 import { limitOut } from "../../runs/requests/limits.js";
 import { encrypted } from "../../sdk/client.js";
-import { Failure, object, process, type ProcessContext } from "../../sdk/sdk.js";
+import { Failure, object, workflow, type ProcessContext } from "../../sdk/sdk.js";
 import { readFacts } from "../../src/cli/why/facts.js";
 import { whyText } from "../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
@@ -21,7 +21,7 @@ function charge(): never {
   throw new Error("the bank is busy");
 }
 const slowly = { retry: { first: "1h", max: "1h" } };
-const payment = process("payment", { version: 1 }, (p, isBad: boolean) =>
+const payment = workflow("payment", { version: 1 }, (p, isBad: boolean) =>
   isBad ? p.step("charge", charge, slowly) : p.sleep("1h"),
 );
 const till = object(
@@ -29,11 +29,11 @@ const till = object(
   { version: 1 },
   { initial: () => 0, handlers: { pay: (o) => o.step("charge", charge, slowly) } },
 );
-const order = process("order", { version: 1 }, (p) => p.call(payment, true, { id: "1" }));
+const order = workflow("order", { version: 1 }, (p) => p.call(payment, true, { id: "1" }));
 
 async function begin(run: (p: ProcessContext) => PromiseLike<unknown>): Promise<void> {
-  const main = process("main", { version: 1 }, run);
-  startWorker({ processes: [main, order, payment, ...till.processes] });
+  const main = workflow("main", { version: 1 }, run);
+  startWorker({ workflows: [main, order, payment, ...till.workflows] });
   await cluster.client.start(main, null, { id: "1" });
   await pass(1000);
 }
@@ -96,13 +96,13 @@ test("a signal, with the name of its inbox as it was written", async () => {
 });
 
 const concurrency = { name: "ci/builds", key: (repo: string) => repo, limit: 1 };
-const build = process<string, unknown>("build", { version: 1, concurrency }, (p) => p.inbox("review/approved"));
+const build = workflow<string, unknown>("build", { version: 1, concurrency }, (p) => p.inbox("review/approved"));
 
 test.for(["acme/shop", "all", "x".repeat(100)])(
   "the key %s of a limit is shown as it was written, and has one value",
   async (key) => {
     const { client } = cluster;
-    startWorker({ processes: [build] });
+    startWorker({ workflows: [build] });
     for (const id of ["1", "2"]) await client.start(build, key, { id }).then(() => pass(10));
     expect((await client.listRuns()).Runs[1]?.Limit).toMatchObject({ Name: "ci/builds", Key: key });
     expect(await why("build/2")).toContain(`--key ${key} ci/builds\n`);
@@ -133,7 +133,7 @@ test("a codec hides the names that channels have only as fingerprints", async ()
   const sent: unknown[] = [];
   cluster.onRequest = ({ body }) => void sent.push(body);
   const client = cluster.newClient({ codec });
-  cluster.worker({ processes: [build], codec });
+  cluster.worker({ workflows: [build], codec });
   for (const id of ["1", "2"]) await client.start(build, "acme/shop", { id }).then(() => pass(10));
   expect(await why("build/1", client)).toContain("the signal review/approved");
   expect(await why("build/2", client)).toContain("key acme/shop");

@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach } from "vitest";
 import type { RunningData } from "../../runs/format/run.js";
-import { process, type Failure, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
+import { workflow, type Failure, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../src/testing/testing.js";
 
 /** The cluster of the current test, in files that call {@link useTestCluster}. */
@@ -31,8 +31,8 @@ export async function start<T>(
   run: (p: ProcessContext) => PromiseLike<T>,
   options: Omit<WorkerOptions, "processes" | "codec"> = {},
 ): Promise<Started<T>> {
-  const definition = process<null, T>("test", { version: 1 }, run);
-  cluster.worker({ processes: [definition], cached: 0, ...options });
+  const definition = workflow<null, T>("test", { version: 1 }, run);
+  cluster.worker({ workflows: [definition], cached: 0, ...options });
   const started = await cluster.client.start(definition, null, { id: "1" });
   return { id: started.id, result: () => cluster.client.result(started) };
 }

@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "../../sdk/client.js";
-import { process as durable, worker, type Limits } from "../../sdk/sdk.js";
+import { workflow, worker, type Limits } from "../../sdk/sdk.js";
 
 const startsAtOnce = 50;
 const pollMs = 500;
@@ -36,14 +36,14 @@ async function measure(endpoints: string, runs: number, limit: string): Promise<
   const options = { endpoints, namespace: `bench-${randomUUID().slice(0, 4)}` };
   const client = createClient(options);
   const { sums, counted } = meter();
-  const job = durable<number>("job", { version: 1, ...limitsOf(limit) }, async (p) => {
+  const job = workflow<number>("job", { version: 1, ...limitsOf(limit) }, async (p) => {
     await p.step("begin", () => 1);
     await p.select({ go: p.recv("go") });
   });
   const untilCount = async (status: "waiting" | "done") => {
     while ((await client.countStates({ type: "job" })).Counts[status] < runs) await sleep(pollMs);
   };
-  const running = worker({ processes: [job], client: createClient({ ...options, fetch: counted }) });
+  const running = worker({ workflows: [job], client: createClient({ ...options, fetch: counted }) });
   let started = 0;
   const startRuns = async () => {
     while (started < runs) await client.start(job, started++);

@@ -8,12 +8,12 @@ import {
   end,
   Failure,
   flow,
-  flowProcesses,
+  flowWorkflows,
   goto,
   implement,
   machine,
   object,
-  process,
+  workflow,
   recv,
   step,
   wait,
@@ -37,7 +37,7 @@ async function book({ url }: Order, what: string, { idempotencyKey, signal }: Ke
   if (!response.ok) throw new Error(`${what} was answered ${response.status} ${text}`);
 }
 
-export const sequence = process("storm-sequence", { version: 1 }, async (p, order: Order) => {
+export const sequence = workflow("storm-sequence", { version: 1 }, async (p, order: Order) => {
   let sum = 0;
   for (const part of ["a", "b", "c", "d"]) {
     sum += await p.step(part, (key) => book(order, `sequence-${order.n}-${part}`, key).then(() => order.n), { retry });
@@ -46,7 +46,7 @@ export const sequence = process("storm-sequence", { version: 1 }, async (p, orde
 });
 
 /** One end is a value, one a timer, one an activity. */
-export const race = process("storm-race", { version: 1 }, async (p, order: Order) => {
+export const race = workflow("storm-race", { version: 1 }, async (p, order: Order) => {
   const { n } = order;
   const { tag } = await p.select({
     given: p.recv(n % 3 === 0 ? givenTo(n) : "storm-never"),
@@ -61,7 +61,7 @@ export function givenTo(n: number): string {
   return `storm-given-${n}`;
 }
 
-export const threads = process("storm-threads", { version: 1 }, async (p, order: Order) => {
+export const threads = workflow("storm-threads", { version: 1 }, async (p, order: Order) => {
   const results = p.chan<number>();
   for (const part of [1, 2, 3]) {
     void p.go(async (p) => {
@@ -72,12 +72,12 @@ export const threads = process("storm-threads", { version: 1 }, async (p, order:
   return (await p.recv(results)) + (await p.recv(results)) + (await p.recv(results));
 });
 
-export const child = process("storm-child", { version: 1 }, async (p, order: Order) => {
+export const child = workflow("storm-child", { version: 1 }, async (p, order: Order) => {
   await p.step("book", (key) => book(order, `child-${order.n}`, key), { retry });
   return order.n;
 });
 
-export const family = process("storm-family", { version: 1 }, async (p, order: Order) => {
+export const family = workflow("storm-family", { version: 1 }, async (p, order: Order) => {
   const known = p.spawn(child, { ...order, n: 2 * order.n + 1 }, { id: `known-${order.n}` });
   const called = await p.call(child, { ...order, n: 2 * order.n });
   return called + (await known.result);
@@ -121,7 +121,7 @@ export const counter = object(
 const render = activity<Order, number>("storm-work", "render", { timeout: "2m", heartbeat: "20s", retry });
 const quick = activity<Order, string>("storm-work", "quick", { retry });
 const endless = activity<Order, string>("storm-work", "endless");
-export const rendering = process("storm-rendering", { version: 1 }, (p, order: Order) => p.call(render, order));
+export const rendering = workflow("storm-rendering", { version: 1 }, (p, order: Order) => p.call(render, order));
 
 type Input = StepInput<Order>;
 const bookFlight = activity<Input, string>("storm-travel", "flight", { retry });
@@ -160,14 +160,14 @@ export const activities = [
   implement(cancel, async (input, a) => void (await booking("cancel", input, a))),
 ];
 
-export const saga = process("storm-saga", { version: 1 }, async (p, order: Order) => {
+export const saga = workflow("storm-saga", { version: 1 }, async (p, order: Order) => {
   await p.step("book", (key) => book(order, `saga-${order.n}`, key), { retry });
   p.defer(() => p.step("undo", (key) => book(order, `saga-${order.n}-undone`, key), { retry }));
   await p.sleep("200ms");
   throw new Failure("in vain", { code: "in_vain" });
 });
 
-export const sleeper = process("storm-sleeper", { version: 1 }, async (p, order: Order) => {
+export const sleeper = workflow("storm-sleeper", { version: 1 }, async (p, order: Order) => {
   await p.sleep("3s");
   await p.step("wake", (key) => book(order, `sleeper-${order.n}`, key), { retry });
   await p.sleep("2s");
@@ -175,11 +175,11 @@ export const sleeper = process("storm-sleeper", { version: 1 }, async (p, order:
 });
 
 const plain = [sequence, race, threads, child, family, door, rendering, saga, sleeper];
-export const processes = [...plain, ...counter.processes, ...flowProcesses()];
+export const processes = [...plain, ...counter.workflows, ...flowWorkflows()];
 
 /** The journal of one version does not fit another. */
 export const versioned = (version: number) =>
-  process("storm-versioned", { version }, async (p, order: Order) => {
+  workflow("storm-versioned", { version }, async (p, order: Order) => {
     await p.step(`book ${version}`, (key) => book(order, `versioned-${order.n}`, key), { retry });
     await p.sleep("1s");
     return version * order.n;

@@ -6,7 +6,7 @@ import { agentOf, greeter } from "./agent.js";
 import { workflows as workflowsOf } from "./workflows.js";
 
 export function deployment(dir: string, { isNew }: { readonly isNew: boolean }) {
-  return [...workflowsOf(dir, { isNew }).all, agentOf(dir), greeter, ...scheduler.processes];
+  return [...workflowsOf(dir, { isNew }).all, agentOf(dir), greeter, ...scheduler.workflows];
 }
 
 /** A check executes no step, so it needs no folder. */

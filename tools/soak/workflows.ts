@@ -30,7 +30,7 @@ export function workflows(dir: string, { isNew = false } = {}) {
     scan: scan(work),
     tick: workflow("tick", { version }, (p) => work(p, "tick")),
   };
-  return { ...named, till, all: [...Object.values(named), ...till.processes] };
+  return { ...named, till, all: [...Object.values(named), ...till.workflows] };
 }
 
 function selling(work: Work, addToTill: WorkflowRef<number, number>) {

@@ -3,7 +3,7 @@
  */
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { examples } from "../../../api/openapi/examples.js";
-import { activity, encrypted, Failure, implement, process } from "../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, dataOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { startLocalServer } from "../local-server.js";
 import { ask, change, run } from "../run-fixture.js";
@@ -15,7 +15,7 @@ let done: string[];
 let isBankDown: boolean;
 let release: (() => void) | undefined;
 
-const order = process<{ total: number }, unknown>("order", { version: 1 }, async (p, { total }) => {
+const order = workflow<{ total: number }, unknown>("order", { version: 1 }, async (p, { total }) => {
   await p.step("reserve", () => done.push("reserve"));
   const said = await p.inbox<{ yes: boolean }>("approve");
   await p.step("charge", () => {
@@ -24,14 +24,14 @@ const order = process<{ total: number }, unknown>("order", { version: 1 }, async
   });
   return { total, said };
 });
-const stuck = process("stuck", { version: 1 }, (p) =>
+const stuck = workflow("stuck", { version: 1 }, (p) =>
   p.step("hang", () => new Promise<void>((resolve) => (release = resolve))),
 );
 const double = implement(activity<number, number>("math", "double"), (n) => 2 * n);
 
 beforeEach(() => {
   [done, isBankDown, release] = [[], false, undefined];
-  cluster.worker({ name: "pay", processes: [order, stuck], activities: [double], warn: () => undefined });
+  cluster.worker({ name: "pay", workflows: [order, stuck], activities: [double], warn: () => undefined });
 });
 
 const start = (key: string | number, more = {}) =>
@@ -134,9 +134,9 @@ describe("one run", () => {
 
   test("that has a codec can be told and terminated, but not shown", async () => {
     const codec = encrypted(new Uint8Array(16));
-    const secret = process<string, unknown>("secret", { version: 1 }, (p) => p.inbox("approve"));
+    const secret = workflow<string, unknown>("secret", { version: 1 }, (p) => p.inbox("approve"));
     const client = cluster.newClient({ codec });
-    cluster.worker({ processes: [secret], codec });
+    cluster.worker({ workflows: [secret], codec });
     for (const id of ["1", "2"]) await client.start(secret, "hidden", { id });
     await cluster.untilQuiescent();
     expect(await read("secret/1")).toMatchObject({ Status: "waiting", Codec: codec.name, Now: [{ Name: "approve" }] });

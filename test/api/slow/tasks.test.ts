@@ -1,7 +1,7 @@
 /** The routes of docs/api/activities.md, with real callers, and TypeScript workers at the same queue. */
 import { describe, expect, test } from "vitest";
 import type { TaskOut } from "../../../protocol/runs.js";
-import { activity, encrypted, implement, process, type ActivityOptions, type Failure } from "../../../sdk/sdk.js";
+import { activity, encrypted, implement, workflow, type ActivityOptions, type Failure } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { ask, change } from "../run-fixture.js";
 
@@ -13,10 +13,10 @@ const scanWith = (options: ActivityOptions<unknown, unknown> = {}) =>
 /** Starts `main/1`, which calls the task `ocr/1`. It gives the result, or what it has caught. */
 async function call(options?: ActivityOptions<unknown, unknown>): Promise<() => Promise<unknown>> {
   const caught = ({ code, message, details, maybeDone }: Failure) => ({ code, message, details, maybeDone });
-  const main = process("main", { version: 1 }, (p) =>
+  const main = workflow("main", { version: 1 }, (p) =>
     p.call(scanWith(options), { page: 1 }, { id: "1" }).catch(caught),
   );
-  quietWorker({ processes: [main] });
+  quietWorker({ workflows: [main] });
   await cluster.client.start(main, null, { id: "1", headers: { tenant: "acme" } });
   await cluster.untilQuiescent();
   return () => cluster.client.result("main/1", { wait: 0 });
@@ -100,8 +100,8 @@ test.for<[string, ActivityOptions<unknown, unknown>, object, true | undefined]>(
   ["a final error", {}, { Final: true }, undefined],
   ["a code that is never retried", { retry: { never: ["busy"] } }, {}, true],
 ])("%s ends the task, and a retry of its caller repeats it with the same key", async ([, options, more, maybeDone]) => {
-  const main = process("main", { version: 1 }, (p) => p.call(scanWith(options), null));
-  quietWorker({ processes: [main] });
+  const main = workflow("main", { version: 1 }, (p) => p.call(scanWith(options), null));
+  quietWorker({ workflows: [main] });
   await cluster.client.start(main, null, { id: "1" }).then(() => cluster.untilQuiescent());
   const first = await take();
   await report(first, "fail", { ...busy, ...more });
@@ -117,10 +117,10 @@ describe("the trace of an error", () => {
   const stored = async () => (await cluster.client.getRun("ocr/1")).Error;
 
   test("reaches the timeline and the caller", async () => {
-    const main = process("main", { version: 1 }, (p) =>
+    const main = workflow("main", { version: 1 }, (p) =>
       p.call(scanWith({ retry: { attempts: 2, first: 1 } }), null, { id: "1" }),
     );
-    quietWorker({ processes: [main] });
+    quietWorker({ workflows: [main] });
     await cluster.client.start(main, null, { id: "1" }).then(() => cluster.untilQuiescent());
     const Cause = { Message: "no key", Code: "key", Class: "KeyError", Frames: ["load (pages.py:5)"] };
     const Error = { ...busy.Error, Class: "Busy", Frames: ["scan (ocr.py:12)", "main (ocr.py:30)"], Cause };

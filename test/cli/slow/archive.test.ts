@@ -9,7 +9,7 @@ import { openObjectStore } from "../../../cluster/object-store/open.js";
 import { StoreError } from "../../../cluster/object-store/store.js";
 import type { Reference } from "../../../protocol/large-values.js";
 import { Transport } from "../../../sdk/client/transport.js";
-import { encrypted, Failure, process as durable } from "../../../sdk/sdk.js";
+import { encrypted, Failure, workflow } from "../../../sdk/sdk.js";
 import { exportRuns, type Export } from "../../../src/cli/archive/export.js";
 import { hourMs, hourOf } from "../../../src/cli/archive/files.js";
 import type { Source } from "../../../src/cli/archive/source.js";
@@ -19,7 +19,7 @@ import { linesIn } from "../../e2e/archive/lines.js";
 import { bytesOf, keysIn } from "../../cluster/object-store/contract.js";
 
 const dayMs = 24 * hourMs;
-const echo = durable("echo", { version: 1 }, (p, input: unknown) => p.step("copy", () => input));
+const echo = workflow("echo", { version: 1 }, (p, input: unknown) => p.step("copy", () => input));
 
 function stage(options: TestClusterOptions = {}) {
   const cluster = createTestCluster(options);
@@ -27,7 +27,7 @@ function stage(options: TestClusterOptions = {}) {
   const dir = mkdtempSync(join(tmpdir(), "slct-archive-"));
   const store = openObjectStore(`file:${dir}`, {});
   onTestFinished(() => cluster.close().then(() => rmSync(dir, { recursive: true })));
-  cluster.worker({ processes: [echo] });
+  cluster.worker({ workflows: [echo] });
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
   const transport = new Transport({ endpoints: "http://memory", fetch: cluster.fetch });
@@ -216,10 +216,10 @@ describe("lines", () => {
 
   test("a timeline has all its pages, up to a limit", async () => {
     const { cluster, client, store, run, warnings } = stage();
-    const long = durable("long", { version: 1 }, async (p) => {
+    const long = workflow("long", { version: 1 }, async (p) => {
       for (let n = 0; n < 12; n++) await p.step(`step ${n}`, () => "x".repeat(200_000));
     });
-    cluster.worker({ processes: [long] });
+    cluster.worker({ workflows: [long] });
     for (const timelineCharactersMax of [Infinity, 1]) {
       await cluster.complete(client.result(await client.start(long, null)));
       await run({}, { timelineCharactersMax });
@@ -231,10 +231,10 @@ describe("lines", () => {
 
   test("a run that is retried or deleted while it is read gets no line, and a retried run appears again", async () => {
     const { cluster, client, store, run, warnings } = stage();
-    const flaky = durable("flaky", { version: 1 }, async (p) => {
+    const flaky = workflow("flaky", { version: 1 }, async (p) => {
       await p.step("try", () => Promise.reject(new Failure("no")));
     });
-    cluster.worker({ processes: [flaky], logger: { debug() {}, info() {}, warn() {}, error() {} } });
+    cluster.worker({ workflows: [flaky], logger: { debug() {}, info() {}, warn() {}, error() {} } });
     for (const id of ["deleted", "early", "late"]) await client.start(flaky, null, { id });
     await cluster.advance("1s");
     const meanwhile = new Map<string, () => Promise<unknown>>([
@@ -257,8 +257,8 @@ describe("lines", () => {
     const { cluster, store, run } = stage();
     const codec = encrypted(new Uint8Array(32));
     const client = cluster.newClient({ codec });
-    const secret = durable("secret", { version: 1 }, (p) => p.step("read", () => "plain"));
-    cluster.worker({ processes: [secret], codec });
+    const secret = workflow("secret", { version: 1 }, (p) => p.step("read", () => "plain"));
+    cluster.worker({ workflows: [secret], codec });
     await cluster.complete(client.result(await client.start(secret, null, { id: "a" })));
     const refusal = /^65 slct: secret\/a cannot be decoded[^]*--codec FILE/;
     expect(await failureOf(run())).toMatch(refusal);
@@ -335,11 +335,11 @@ describe("gaps", () => {
 
   test("a run that retention spares for its debt hides no gap", async () => {
     const { cluster, client, run, finish } = stage();
-    const owing = durable("owing", { version: 1 }, (p) => {
+    const owing = workflow("owing", { version: 1 }, (p) => {
       p.defer(() => Promise.reject(new Failure("no refund")));
       throw new Failure("no stock");
     });
-    cluster.worker({ processes: [owing], warn: () => undefined });
+    cluster.worker({ workflows: [owing], warn: () => undefined });
     await client.start(owing, null, { id: "1" });
     await cluster.advance("2h");
     await run();

@@ -1,7 +1,7 @@
 /** What the command tells about runs in a test cluster. */
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { activity, process } from "../../../sdk/sdk.js";
+import { activity, workflow } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { invoke } from "../invoke.js";
 
@@ -11,8 +11,8 @@ const slct = (line: string) =>
   invoke(line.split(" "), { fetch: cluster.fetch, env: { SLCT_ENDPOINTS: "http://memory" } });
 
 const charge = activity<null, null>("payments", "charge");
-const invoice = process("invoice", { version: 1 }, (p) => p.sleep("3 days"));
-const plan = process("plan", { version: 1 }, (p) =>
+const invoice = workflow("invoice", { version: 1 }, (p) => p.sleep("3 days"));
+const plan = workflow("plan", { version: 1 }, (p) =>
   p.loop({ price: 5 }, async (state, p) => {
     p.spawn(invoice, null, { id: "1" });
     await p.call(charge, null);
@@ -21,7 +21,7 @@ const plan = process("plan", { version: 1 }, (p) =>
 );
 
 test("it shows the loop state, the caller of a task, and the child that a cancellation leaves", async () => {
-  quietWorker({ processes: [plan, invoice] });
+  quietWorker({ workflows: [plan, invoice] });
   await cluster.client.start(plan, null, { id: "1" });
   await cluster.advance("2s");
   expect((await slct("run show plan/1")).out).toContain('State    loop 1: {"price":5}');
@@ -30,12 +30,12 @@ test("it shows the loop state, the caller of a task, and the child that a cancel
 });
 
 test("a run that a bug of a new version has paused is listed for that version too", async () => {
-  const old = quietWorker({ processes: [invoice] });
+  const old = quietWorker({ workflows: [invoice] });
   await cluster.client.start(invoice, null, { id: "1" });
   await cluster.advance("2s");
   await old.stop();
   quietWorker({
-    processes: [process("invoice", { version: 2, migrate: true }, () => Promise.reject(new TypeError("no")))],
+    workflows: [workflow("invoice", { version: 2, migrate: true }, () => Promise.reject(new TypeError("no")))],
   });
   await cluster.advance("4 days");
   expect((await slct("run ls --code-version 2")).out).toMatch(/invoice\/1 +paused .*\(version 2\)/);
@@ -43,7 +43,7 @@ test("a run that a bug of a new version has paused is listed for that version to
 });
 
 test("it triggers a missed time", async () => {
-  quietWorker({ processes: [invoice, ...scheduler.processes] });
+  quietWorker({ workflows: [invoice, ...scheduler.workflows] });
   await cluster.complete(schedules(cluster.client).set("nightly", invoice, null, { cron: "0 2 * * *" }));
   const { out } = await slct("schedule trigger nightly --at 2029-12-24T02:00Z");
   expect(out).toBe("invoice/nightly-2029-12-24T02:00:00.000Z\n");

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { openObjectStore } from "../../../cluster/object-store/open.js";
 import { createClient } from "../../../sdk/client.js";
-import { process as durable } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { printed, useStage } from "../cli/stage.js";
 import { waitFor } from "../harness.js";
 import { linesIn } from "./lines.js";
@@ -18,9 +18,9 @@ describe("with the default retention", () => {
   const { api, client, deploy, dir, shell, slct, spawn } = useStage();
 
   test("an export that is killed and repeated while runs end has each finished run once", async () => {
-    const child = durable("job.part", { version: 1 }, (p, n: number) => p.step("double", () => 2 * n));
-    const job = durable("job", { version: 1 }, (p, n: number) => p.call(child, n));
-    deploy({ processes: [job, child] });
+    const child = workflow("job.part", { version: 1 }, (p, n: number) => p.step("double", () => 2 * n));
+    const job = workflow("job", { version: 1 }, (p, n: number) => p.call(child, n));
+    deploy({ workflows: [job, child] });
     let started = 0;
     const finishSome = () =>
       Promise.all(Array.from({ length: 6 }, async () => client().result(await client().start(job, started++))));

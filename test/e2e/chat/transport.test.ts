@@ -5,13 +5,13 @@ import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { chatHandler } from "../../../sdk/ai.js";
 import type { DurableChatTransportOptions } from "../../../sdk/ai/chat.js";
 import { createClient, encrypted, Failure, type Client } from "../../../sdk/client.js";
-import { process as durable, worker } from "../../../sdk/sdk.js";
+import { workflow, worker } from "../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../harness.js";
 import { gatedAgent, type Gate } from "./gated.js";
 import { approvalOf, openPage, partsOf, type Chat } from "./open-page.js";
 
-const buggy = durable("buggy", { version: 1 }, () => Promise.reject(new TypeError("a secret")));
-const failing = durable("failing", { version: 1 }, () => Promise.reject(new Failure("a secret")));
+const buggy = workflow("buggy", { version: 1 }, () => Promise.reject(new TypeError("a secret")));
+const failing = workflow("failing", { version: 1 }, () => Promise.reject(new Failure("a secret")));
 
 let cluster: ProcessCluster;
 let client: Client;
@@ -25,7 +25,7 @@ beforeAll(async () => {
   const options = { endpoints: [cluster.member("n1").api], namespace: "shop", codec };
   client = createClient(options);
   const agent = gatedAgent((event) => (event.startsWith("word ") || events.push(event), gate(event)));
-  running = worker({ ...options, processes: [agent, buggy, failing], grace: 0, warn: () => undefined });
+  running = worker({ ...options, workflows: [agent, buggy, failing], grace: 0, warn: () => undefined });
 });
 afterAll(async () => {
   await running?.stop();

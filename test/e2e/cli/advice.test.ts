@@ -7,7 +7,7 @@ import { explain } from "../../../runs/views/explanation.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type ProcessRef } from "../../../sdk/client.js";
-import { activity, Failure, implement, object, process as durable, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { actionText } from "../../../src/cli/why/advice.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
 import { suggester } from "../../../src/cli/suggestions.js";
@@ -34,8 +34,8 @@ const untilWhy = (id: string, isSo: (why: WhyOut) => unknown) =>
 
 /** Deploys a workflow, and starts its run `NAME/1`. */
 async function begin(name: string, code: (p: ProcessContext) => PromiseLike<unknown>) {
-  const workflow = durable(name, { version: 1 }, async (p) => code(p));
-  const running = deploy({ processes: [workflow] });
+  const workflow = workflow(name, { version: 1 }, async (p) => code(p));
+  const running = deploy({ workflows: [workflow] });
   await client().start(workflow, null, { id: "1" });
   return running;
 }
@@ -62,9 +62,9 @@ describe.concurrent("a run with a problem", () => {
 
   test("no version, no activity: terminate ends it", async () => {
     const activities = [implement(activity("ocr", "scan"), () => {})];
-    deploy({ processes: [durable("report", { version: 1 }, async () => {})], activities });
+    deploy({ workflows: [workflow("report", { version: 1 }, async () => {})], activities });
     await client().start(
-      durable("report", { version: 7 }, async () => {}),
+      workflow("report", { version: 7 }, async () => {}),
       null,
       { id: "1" },
     );
@@ -141,9 +141,9 @@ describe.concurrent("a run that waits gets the value", () => {
   });
 
   test("in the namespace that the command was given", async () => {
-    const claim = durable("claim", { version: 1 }, async (p) => p.inbox("approve"));
+    const claim = workflow("claim", { version: 1 }, async (p) => p.inbox("approve"));
     const shop = createClient({ endpoints: api(), namespace: "shop" });
-    deploy({ processes: [claim], namespace: "shop" });
+    deploy({ workflows: [claim], namespace: "shop" });
     await shop.start(claim, null, { id: "1" });
     await until("shop:claim/1", isWaiting);
     const next = /^Next: (.*)$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
@@ -173,10 +173,10 @@ describe.concurrent("a run that waits for something else", () => {
 
   test("a limit: set lets the run start, also with a key and in a namespace", async () => {
     const concurrency = { limit: 1, key: (tenant: string) => tenant };
-    const job = durable<string, unknown>("job", { version: 1, concurrency }, async (p) => p.inbox("go"));
+    const job = workflow<string, unknown>("job", { version: 1, concurrency }, async (p) => p.inbox("go"));
     const hasStarted = ({ Now }: RunOut) => Now.some(({ Kind }) => Kind === "message");
     const mill = createClient({ endpoints: api(), namespace: "mill" });
-    deploy({ processes: [job], namespace: "mill" });
+    deploy({ workflows: [job], namespace: "mill" });
     await mill.start(job, "o'neil/sons", { id: "1" });
     await until("mill:job/1", hasStarted);
     await mill.start(job, "o'neil/sons", { id: "2" });
@@ -219,7 +219,7 @@ describe.concurrent("a run that waits for something else", () => {
         o.recv("go").then(() => o.call(readOf(other), null)),
     };
     const account = object("account", { version: 1 }, { initial: () => 0, handlers });
-    deploy({ processes: account.processes });
+    deploy({ workflows: account.workflows });
     await client().start(account.of("a").compare, "b");
     const other = await client().start(account.of("b").compare, "a");
     await untilWhy("account/a", ({ Waits }) => Waits.some(({ Of }) => Of === 2));

@@ -2,7 +2,7 @@
  * The questions of docs/sdk/debugging.md, each answered by the command.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, process as durable } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { has, isWaiting, printed, useStage } from "./stage.js";
 
 const { client, deploy, slct, until } = useStage();
@@ -10,8 +10,8 @@ const outputOf = (line: string) => printed(slct(line));
 
 test.concurrent("why is it stuck? A retrying step is named, also without a worker", async () => {
   const refuse = () => Promise.reject(new Error("bank is busy"));
-  const pay = durable("pay", { version: 1 }, (p) => p.step("charge", refuse, { retry: { first: "1h", max: "1h" } }));
-  const running = deploy({ processes: [pay] });
+  const pay = workflow("pay", { version: 1 }, (p) => p.step("charge", refuse, { retry: { first: "1h", max: "1h" } }));
+  const running = deploy({ workflows: [pay] });
   for (const id of ["1", "2", "3"])
     await until((await client().start(pay, null, { id })).id, (run) => has("retrying")(run) && isWaiting(run));
   await running.stop();
@@ -28,12 +28,12 @@ Next: slct run ls --type pay --status retrying
 });
 
 test.concurrent("what did earlier attempts throw?", async () => {
-  const flaky = durable("flaky", { version: 1 }, (p) =>
+  const flaky = workflow("flaky", { version: 1 }, (p) =>
     p.step("charge", ({ attempt }) => (attempt < 8 ? Promise.reject(new Error(`error ${attempt}`)) : "paid"), {
       retry: { first: "1ms", max: "1ms", attempts: 8 },
     }),
   );
-  deploy({ processes: [flaky], name: "pay-2" });
+  deploy({ workflows: [flaky], name: "pay-2" });
   await client().result(await client().start(flaky, null, { id: "1" }));
   expect(await outputOf("run show flaky/1")).toContain(`
 1 step charge done T attempt 8 on pay-2 → "paid"
@@ -47,7 +47,7 @@ test.concurrent("what did earlier attempts throw?", async () => {
 });
 
 test.concurrent("is a worker missing?", async () => {
-  deploy({ processes: [5, 6].map((version) => durable("report", { version }, async () => {})), name: "desk" });
+  deploy({ workflows: [5, 6].map((version) => workflow("report", { version }, async () => {})), name: "desk" });
   await outputOf("run start report --id 1 --code-version 7");
   await outputOf("run start forgotten --id 1");
   await until("report/1", has("no_version"));
@@ -61,15 +61,15 @@ test.concurrent("is a worker missing?", async () => {
 
 test.concurrent("which change broke the replay?", async () => {
   const ship = (step: string) =>
-    durable("ship", { version: 1 }, async (p) => {
+    workflow("ship", { version: 1 }, async (p) => {
       await p.step(step, () => 1);
       await p.inbox("picked-up");
     });
-  const first = deploy({ processes: [ship("pack")] });
+  const first = deploy({ workflows: [ship("pack")] });
   await client().start(ship("pack"), null, { id: "1" });
   await until("ship/1", isWaiting);
   await first.stop();
-  deploy({ processes: [ship("wrap")] });
+  deploy({ workflows: [ship("wrap")] });
   await client().tell("ship/1", "picked-up", null);
   await until("ship/1", has("code_changed"));
   const text = await outputOf("run show ship/1");
@@ -79,8 +79,8 @@ test.concurrent("which change broke the replay?", async () => {
 
 test.concurrent("where did the time go?", async () => {
   const scan = activity<null, string>("ocr", "scan");
-  const storedSignal = durable("letter", { version: 1 }, (p) => p.call(scan, null, { id: "1" }));
-  deploy({ processes: [storedSignal] });
+  const storedSignal = workflow("letter", { version: 1 }, (p) => p.call(scan, null, { id: "1" }));
+  deploy({ workflows: [storedSignal] });
   await client().start(storedSignal, null, { id: "1" });
   await until("ocr/1", ({ CreatedAt }) => Date.now() - CreatedAt > 200);
   expect(await outputOf("run show letter/1")).toContain("waiting T ocr/1; T in the queue\n No worker polls for ocr.\n");
@@ -94,11 +94,11 @@ test.concurrent("where did the time go?", async () => {
 });
 
 test.concurrent("what would a retry repeat?", async () => {
-  const invoice = durable("invoice", { version: 1 }, async (p) => {
+  const invoice = workflow("invoice", { version: 1 }, async (p) => {
     await p.step("reserve", () => 1);
     await p.step("send", () => Promise.reject(new Failure("no address")));
   });
-  deploy({ processes: [invoice] });
+  deploy({ workflows: [invoice] });
   await client().start(invoice, null, { id: "1" });
   const { Version } = await until("invoice/1", ({ Status }) => Status === "failed");
   expect(await outputOf("run retry invoice/1 --dry-run")).toBe(`A retry of invoice/1 runs these again:
@@ -112,9 +112,9 @@ test.concurrent("what would a retry repeat?", async () => {
 });
 
 test.concurrent("did my message arrive?", async () => {
-  const claim = durable("claim", { version: 1 }, async (p) => [await p.inbox("approve"), await p.inbox("pay")]);
-  const boss = durable("boss", { version: 1 }, (p) => p.tell("claim/1", "approve", true));
-  deploy({ processes: [claim, boss] });
+  const claim = workflow("claim", { version: 1 }, async (p) => [await p.inbox("approve"), await p.inbox("pay")]);
+  const boss = workflow("boss", { version: 1 }, (p) => p.tell("claim/1", "approve", true));
+  deploy({ workflows: [claim, boss] });
   await client().start(claim, null, { id: "1" });
   await client().result(await client().start(boss, null, { id: "1" }));
   expect(await outputOf("run tell claim/1 pya 30")).toBe("claim/1 has the signal in its inbox pya\n");
@@ -128,8 +128,8 @@ test.concurrent("did my message arrive?", async () => {
 });
 
 test.concurrent("who else waits on this channel?", async () => {
-  const crew = durable("crew", { version: 1 }, (p) => p.recv("jobs"));
-  deploy({ processes: [crew] });
+  const crew = workflow("crew", { version: 1 }, (p) => p.recv("jobs"));
+  deploy({ workflows: [crew] });
   for (const id of ["a", "b", "c"]) await until((await client().start(crew, null, { id })).id, isWaiting);
   expect(await outputOf("why crew/b")).toContain(`
 Waits to receive from jobs for T, number 2 of 3 in line
@@ -138,12 +138,12 @@ Waits to receive from jobs for T, number 2 of 3 in line
 });
 
 test.concurrent("why did this case win?", async () => {
-  const order = durable("order", { version: 1 }, async (p) => {
+  const order = workflow("order", { version: 1 }, async (p) => {
     await p.select({ paid: p.recv("paid"), cancelled: p.recv("withdrawn"), late: p.after("1 day") });
     await p.select({ rated: p.inbox("rate"), late: p.after("1ms") });
   });
-  const bank = durable("bank", { version: 1 }, (p) => p.send("paid", 30));
-  deploy({ processes: [order, bank] });
+  const bank = workflow("bank", { version: 1 }, (p) => p.send("paid", 30));
+  deploy({ workflows: [order, bank] });
   await until((await client().start(order, null, { id: "1" })).id, isWaiting);
   await client().start(bank, null, { id: "1" });
   await client().result("order/1");
@@ -153,10 +153,10 @@ test.concurrent("why did this case win?", async () => {
 });
 
 test.concurrent("who waits for whom?", async () => {
-  const ring = durable("ring", { version: 1 }, async (p, next: string) => {
+  const ring = workflow("ring", { version: 1 }, async (p, next: string) => {
     await p.select({ ended: p.result(`ring/${next}`) });
   });
-  deploy({ processes: [ring] });
+  deploy({ workflows: [ring] });
   const start = async (id: string, next: string) => until((await client().start(ring, next, { id })).id, isWaiting);
   for (const [id, next] of ["ab", "bc", "cd"]) await start(id ?? "", next ?? "");
   expect(await outputOf("why ring/a")).toContain(`

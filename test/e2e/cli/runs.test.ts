@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import type { RecordOut } from "../../../protocol/runs.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { encrypted, Failure, process as durable } from "../../../sdk/sdk.js";
+import { encrypted, Failure, workflow } from "../../../sdk/sdk.js";
 import { program } from "./command.js";
 import { isWaiting, printed, useStage } from "./stage.js";
 
@@ -16,8 +16,8 @@ const outputOf = (line: string, input?: string) => printed(slct(line, input));
 const statusOf = async (id: string) => (await client().getRun(id)).Status;
 
 test.concurrent("start takes the newest version, and its old name version 1", async () => {
-  const greet = (version: number) => durable("greet", { version }, async (p) => [version, await p.inbox("name")]);
-  deploy({ processes: [greet(1), greet(2)] });
+  const greet = (version: number) => workflow("greet", { version }, async (p) => [version, await p.inbox("name")]);
+  deploy({ workflows: [greet(1), greet(2)] });
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
     "greet/new\n",
   );
@@ -33,7 +33,7 @@ test.concurrent("start takes the newest version, and its old name version 1", as
 });
 
 test.concurrent("the old name of start warns of a version 1 that no worker has", async () => {
-  deploy({ processes: [durable("two", { version: 2 }, (p) => p.inbox("go"))] });
+  deploy({ workflows: [workflow("two", { version: 2 }, (p) => p.inbox("go"))] });
   await until((await client().start("two", null, { id: "a" })).id, isWaiting);
   const { code, err } = await slct("start two --id b");
   expect([code, err]).toEqual([0, expect.stringContaining("use: slct run start two")]);
@@ -41,8 +41,8 @@ test.concurrent("the old name of start warns of a version 1 that no worker has",
 });
 
 test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
-  const report = durable("report", { version: 1 }, (p) => p.inbox("go"));
-  deploy({ processes: [report, ...scheduler.processes] });
+  const report = workflow("report", { version: 1 }, (p) => p.inbox("go"));
+  deploy({ workflows: [report, ...scheduler.workflows] });
   await schedules(client()).set("yearly", report, null, { cron: "0 2 29 2 *" });
   const id = (await outputOf("schedule trigger yearly")).trim();
   expect(await slct("schedule trigger yearly")).toMatchObject({ code: 1, out: "" });
@@ -56,8 +56,8 @@ test.concurrent("a schedule is listed, triggered, paused, resumed and removed", 
 });
 
 test.concurrent("a filter lists, counts and changes the same runs", async () => {
-  const nap = durable("nap", { version: 1 }, (p) => p.sleep("1 day"));
-  deploy({ processes: [nap] });
+  const nap = workflow("nap", { version: 1 }, (p) => p.sleep("1 day"));
+  deploy({ workflows: [nap] });
   for (const id of ["a1", "b1", "a2"])
     await until((await client().start(nap, null, { id, labels: { team: id.slice(0, 1) } })).id, isWaiting);
   const filter = "--type nap --label team=a --status waiting";
@@ -87,7 +87,7 @@ test.concurrent("a filter lists, counts and changes the same runs", async () => 
 });
 
 test.concurrent("stream prints text, and tells what is void and which streams there are", async () => {
-  const talk = durable("talk", { version: 1 }, (p) =>
+  const talk = workflow("talk", { version: 1 }, (p) =>
     p.step(
       "ask",
       async ({ publish, attempt }) => {
@@ -98,7 +98,7 @@ test.concurrent("stream prints text, and tells what is void and which streams th
       { retry: { first: 1 } },
     ),
   );
-  deploy({ processes: [talk], warn: () => undefined });
+  deploy({ workflows: [talk], warn: () => undefined });
   await client().start(talk, null, { id: "1" });
   expect(await slct("run stream talk/1 words")).toEqual({
     code: 0,
@@ -117,11 +117,11 @@ test.concurrent("stream prints text, and tells what is void and which streams th
 
 test.concurrent("retry continues a run, and fork copies it", async () => {
   const done: string[] = [];
-  const bill = durable("bill", { version: 1 }, async (p) => {
+  const bill = workflow("bill", { version: 1 }, async (p) => {
     await p.step("reserve", () => done.push("reserve"));
     await p.step("charge", () => (done.push("charge") > 2 ? "paid" : Promise.reject(new Failure("declined"))));
   });
-  deploy({ processes: [bill] });
+  deploy({ workflows: [bill] });
   await client().start(bill, null, { id: "1" });
   await until("bill/1", ({ Status }) => Status === "failed");
   expect(await slct("run retry bill/1 --from chrage")).toMatchObject({ code: 65, out: "" });
@@ -138,10 +138,10 @@ test.concurrent("retry continues a run, and fork copies it", async () => {
 
 test.concurrent("a long run shows its end, and the command that shows all", async () => {
   // The journal has more than the 1 MiB of a page.
-  const many = durable("many", { version: 1 }, async (p) => {
+  const many = workflow("many", { version: 1 }, async (p) => {
     await Promise.all(Array.from({ length: 70 }, () => p.step("row", () => "x".repeat(18_000))));
   });
-  deploy({ processes: [many] });
+  deploy({ workflows: [many] });
   await client().result(await client().start(many, null, { id: "1" }));
   const end = await outputOf("run show many/1");
   expect(end.split("\n").length).toBeLessThan(65);
@@ -156,10 +156,10 @@ test.concurrent("--codec reads and writes encoded runs", async () => {
   const sdk = new URL("../sdk/client.js", pathToFileURL(program));
   writeFileSync(file, `import { encrypted } from "${sdk.href}"; export default [encrypted(new Uint8Array(16))];`);
   let isBroken = true;
-  const secret = durable("secret", { version: 1 }, async (p, pin: number) =>
+  const secret = workflow("secret", { version: 1 }, async (p, pin: number) =>
     p.step("double", () => (isBroken ? Promise.reject(new Failure("not yet")) : 2 * pin)),
   );
-  deploy({ processes: [secret], codec: encrypted(new Uint8Array(16)) });
+  deploy({ workflows: [secret], codec: encrypted(new Uint8Array(16)) });
   await outputOf(`--codec ${file} run start secret 4321 --id 1`);
   await until("secret/1", ({ Status }) => Status === "failed");
   isBroken = false;

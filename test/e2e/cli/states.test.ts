@@ -5,11 +5,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Failure, process as durable, worker, type Worker } from "../../../sdk/sdk.js";
+import { Failure, workflow, worker, type Worker } from "../../../sdk/sdk.js";
 import { ProcessCluster } from "../harness.js";
 import { program, slct as run } from "./command.js";
 
-const order = durable("order", { version: 1 }, async (p, price: number) => {
+const order = workflow("order", { version: 1 }, async (p, price: number) => {
   p.vars["step"] = "pay";
   const paid = await p.recv<number>(`paid-${price}`);
   if (paid < price) throw new Failure("too little");
@@ -23,7 +23,7 @@ let endpoints: string;
 beforeAll(async () => {
   cluster = await ProcessCluster.open(1);
   endpoints = cluster.member("n1").api;
-  running = worker({ processes: [order], endpoints });
+  running = worker({ workflows: [order], endpoints });
 });
 afterAll(async () => {
   await running.stop();

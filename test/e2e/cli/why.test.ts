@@ -6,22 +6,22 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
-import { object, process as durable, worker, type Worker } from "../../../sdk/sdk.js";
+import { object, workflow, worker, type Worker } from "../../../sdk/sdk.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
 import { ProcessCluster, waitFor } from "../harness.js";
 import { slct as run } from "./command.js";
 
-const child = durable("child", { version: 1 }, async (p, { promise }: { promise: string }) => {
+const child = workflow("child", { version: 1 }, async (p, { promise }: { promise: string }) => {
   await p.result("parent/1");
   p.resolve(promise, 1);
 });
-const parent = durable("parent", { version: 1 }, async (p) => {
+const parent = workflow("parent", { version: 1 }, async (p) => {
   const promise = p.promise();
   p.spawn(child, { promise: promise.id }, { id: "1" });
   await promise;
 });
 const account = object("account", { version: 1 }, { initial: () => 0, handlers: { read: (o) => o.state } });
-const nap = durable("nap", { version: 1 }, (p) => p.sleep("3 days"));
+const nap = workflow("nap", { version: 1 }, (p) => p.sleep("3 days"));
 
 let cluster: ProcessCluster;
 let running: Worker;
@@ -30,7 +30,7 @@ beforeAll(async () => {
   cluster = await ProcessCluster.open(1);
   const endpoints = cluster.member("n1").api;
   client = createClient({ endpoints, headers: { "Slct-Worker": "desk-2" } });
-  running = worker({ processes: [parent, child, nap, ...account.processes], endpoints });
+  running = worker({ workflows: [parent, child, nap, ...account.workflows], endpoints });
 });
 afterAll(async () => {
   await running.stop();

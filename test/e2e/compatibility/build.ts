@@ -91,8 +91,8 @@ export function demosOf(root: string): string[] {
 }
 
 /** The examples of releases up to 0.3.0 export `processes`. */
-export function workflowsOf(example: Example & { readonly processes?: Example["workflows"] }): Example["workflows"] {
-  return example.processes ?? example.workflows;
+export function workflowsOf(example: Example & { readonly workflows?: Example["workflows"] }): Example["workflows"] {
+  return example.workflows ?? example.workflows;
 }
 
 /** What an example prints on a test cluster, without its random IDs. */
@@ -100,7 +100,13 @@ export async function play({ createTestCluster }: typeof testing, example: Examp
   const { activities = [], interceptors, demo } = example;
   const processes = workflowsOf(example);
   const cluster = createTestCluster();
-  cluster.worker({ processes, activities, newsAfter: 0, warn: () => undefined, ...(interceptors && { interceptors }) });
+  cluster.worker({
+    workflows: processes,
+    activities,
+    newsAfter: 0,
+    warn: () => undefined,
+    ...(interceptors && { interceptors }),
+  });
   const lines: string[] = [];
   const print = async () => {
     for await (const line of demo(interceptors ? cluster.newClient({ interceptors }) : cluster.client, []))

@@ -4,10 +4,10 @@
  */
 import { once } from "node:events";
 import { createClient } from "../../../sdk/client.js";
-import { process as durable, worker } from "../../../sdk/sdk.js";
+import { workflow, worker } from "../../../sdk/sdk.js";
 
 const [endpoints = "", name = "", lease] = process.argv.slice(2);
-const job = durable(name, { version: 1 }, (p, action: "SIGKILL" | "SIGSTOP" | "block" | "wait" | "end") =>
+const job = workflow(name, { version: 1 }, (p, action: "SIGKILL" | "SIGSTOP" | "block" | "wait" | "end") =>
   p.step("work", async () => {
     console.log("begun");
     if (action === "block") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 8000);
@@ -17,4 +17,4 @@ const job = durable(name, { version: 1 }, (p, action: "SIGKILL" | "SIGSTOP" | "b
   }),
 );
 const client = createClient({ endpoints: endpoints.split(","), random: () => 0 });
-worker({ processes: [job], client, stopOn: ["SIGTERM"], ...(lease && { lease: Number(lease) }) });
+worker({ workflows: [job], client, stopOn: ["SIGTERM"], ...(lease && { lease: Number(lease) }) });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { createClient } from "../../../sdk/client.js";
-import { process as durable, worker, type Worker } from "../../../sdk/sdk.js";
+import { workflow, worker, type Worker } from "../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../harness.js";
 
 const devScript = join(import.meta.dirname, "../../../dist/scripts/dev.js");
@@ -22,14 +22,14 @@ afterEach(async () => {
   }
 });
 
-const greet = durable("backend-greet", { version: 1 }, async (p, name: string) => {
+const greet = workflow("backend-greet", { version: 1 }, async (p, name: string) => {
   p.vars["name"] = await p.step("name", () => name.toUpperCase());
   await p.sleep("2s");
   return `Hello ${await p.recv<string>(`backend-${name}`)}`;
 });
 
 function startWorker(endpoints: readonly string[]): Worker {
-  const one = worker({ processes: [greet], endpoints, lease: "2s", grace: "1s" });
+  const one = worker({ workflows: [greet], endpoints, lease: "2s", grace: "1s" });
   workers.push(one);
   return one;
 }

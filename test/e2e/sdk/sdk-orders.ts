@@ -1,17 +1,17 @@
 /**
  * The processes of kill.test.ts, for the test that starts them and for the workers that run them.
  */
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 
 /** Answers `POST <shop>/<what>?key=<idempotency key>` with the number of the booking. */
 export type Shop = string;
 
-export const parcel = process("e2e-parcel", { version: 1 }, async (p, weight: number) => {
+export const parcel = workflow("e2e-parcel", { version: 1 }, async (p, weight: number) => {
   await p.sleep("300ms");
   return weight * 2;
 });
 
-export const order = process("e2e-order", { version: 1 }, async (p, { shop, n }: { shop: Shop; n: number }) => {
+export const order = workflow("e2e-order", { version: 1 }, async (p, { shop, n }: { shop: Shop; n: number }) => {
   const book = (what: string) =>
     p.step(what, ({ idempotencyKey, signal }) => post(`${shop}/${what}-${n}?key=${idempotencyKey}`, signal), {
       retry: { first: "100ms" },

@@ -6,7 +6,7 @@ import { order, parcel } from "./sdk-orders.js";
 
 const [endpoints = ""] = process.argv.slice(2);
 const running = worker({
-  processes: [order, parcel],
+  workflows: [order, parcel],
   endpoints: endpoints.split(","),
   lease: "5s",
   grace: "2s",

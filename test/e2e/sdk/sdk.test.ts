@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
-import { nodeHandler, process as durable, serve } from "../../../sdk/sdk.js";
+import { nodeHandler, workflow, serve } from "../../../sdk/sdk.js";
 import { ProcessCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 
@@ -44,14 +44,14 @@ test("a process that is called back by the service, in both ways of storing", as
     webhookSecret: string;
   };
   let steps = 0;
-  const greet = durable("e2e-greet", { version: 1 }, async (p, name: string) => {
+  const greet = workflow("e2e-greet", { version: 1 }, async (p, name: string) => {
     const greeting = await p.step("greeting", () => (steps++, `Hello ${name}`));
     await p.sleep("200ms");
     return `${greeting}, ${await p.recv<string>(`e2e-more-${name}`)}`;
   });
   for (const [name, more] of [["answer", {}] as const, ["requests", { endpoints }] as const]) {
     steps = 0;
-    const handler = serve({ processes: [greet], secrets: [webhookSecret], ...more });
+    const handler = serve({ workflows: [greet], secrets: [webhookSecret], ...more });
     const callback = await listen(createServer(nodeHandler(handler)));
     const started = await client.start(greet, name, { callback });
     await client.send(`e2e-more-${name}`, "welcome", { wait: "30s" });

@@ -6,7 +6,7 @@ import * as storm from "../../../tools/chaos/storm-processes.js";
 
 const [endpoints = ""] = process.argv.slice(2);
 const running = worker({
-  processes: storm.processes,
+  workflows: storm.workflows,
   activities: storm.activities,
   endpoints: endpoints.split(","),
   lease: "5s",

@@ -110,4 +110,4 @@ function failOnce(id: string): void {
 }
 
 const endpoints = process.argv.slice(2);
-await worker({ processes, endpoints, namespace: "test", stopOn: ["SIGTERM"], grace: 0 }).stopped;
+await worker({ workflows: processes, endpoints, namespace: "test", stopOn: ["SIGTERM"], grace: 0 }).stopped;

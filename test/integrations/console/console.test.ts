@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { Failure, process, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { Failure, workflow, worker, type WorkerOptions } from "../../../sdk/sdk.js";
 import { receiving, sending, stage } from "./scene.js";
 import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
 import { needs } from "../../needs.js";
@@ -12,7 +12,7 @@ describe.runIf(needs("chromium"))("the console", () => {
   beforeAll(() => stage(client()));
 
   function work(processes: NonNullable<WorkerOptions["processes"]>, through = client()) {
-    const running = worker({ client: through, processes, warn: () => undefined });
+    const running = worker({ client: through, workflows: processes, warn: () => undefined });
     onTestFinished(() => running.stop());
   }
 
@@ -23,7 +23,7 @@ describe.runIf(needs("chromium"))("the console", () => {
   }
 
   test("finds an order, tells why it waits, sends what is missing, and shows its end", async () => {
-    const order = process("order", { version: 1 }, async (p) => [
+    const order = workflow("order", { version: 1 }, async (p) => [
       await p.recv("approval"),
       await p.promise(),
       await p.inbox("address"),
@@ -50,12 +50,12 @@ describe.runIf(needs("chromium"))("the console", () => {
 
   test("starts, retries, pauses, resumes and cancels a run of a namespace", async () => {
     let isBroken = true;
-    const charge = process("charge", { version: 1 }, (p) =>
+    const charge = workflow("charge", { version: 1 }, (p) =>
       p.step("card", () => {
         if (isBroken) throw new Failure("card declined");
       }),
     );
-    const pay = process("pay", { version: 1 }, async (p) => [await p.call(charge, null), await p.inbox("receipt")]);
+    const pay = workflow("pay", { version: 1 }, async (p) => [await p.call(charge, null), await p.inbox("receipt")]);
     const shop = createClient({ endpoints: cluster().member("n1").api, namespace: "shop" });
     work([pay, charge], shop);
     const page = await visit("runs");
@@ -78,8 +78,8 @@ describe.runIf(needs("chromium"))("the console", () => {
   });
 
   test("runs and pauses a schedule", async () => {
-    const report = process("report", { version: 1 }, (p) => p.sleep(0));
-    work([report, ...scheduler.processes]);
+    const report = workflow("report", { version: 1 }, (p) => p.sleep(0));
+    work([report, ...scheduler.workflows]);
     await schedules(client()).set("yearly", report, null, { cron: "0 2 1 7 *" });
     const page = await visit("timers");
     await see(page, "report at 0 2 1 7 * in UTC", "Schedules");
@@ -210,7 +210,7 @@ describe.runIf(needs("chromium"))("the console", () => {
       const boxes = await Promise.all((await page.locator(selector).all()).map((one) => one.boundingBox()));
       return Math.max(...boxes.map((box) => (box ? box.x + box.width : 0)));
     };
-    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", processes: "120 states" })) {
+    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", workflows: "120 states" })) {
       await go(page, `${view}?q=wide`);
       await see(page, new RegExp(`${title}.*Look further`));
       for (const width of [390, 900]) {

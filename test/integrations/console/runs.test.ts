@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Failure, process, typed, worker, workflow, type WorkerOptions } from "../../../sdk/sdk.js";
+import { Failure, typed, worker, workflow, type WorkerOptions } from "../../../sdk/sdk.js";
 import { openShop } from "../../../src/cli/local/shop.js";
 import { needs } from "../../needs.js";
 import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
@@ -132,7 +132,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("repairs a run at its step, and shows that in the timeline", async () => {
     const book = () => Promise.reject(new Error("the ledger is down"));
-    work({ processes: [process("entry", { version: 1 }, (p) => p.step("book", book, { retry: { first: "1m" } }))] });
+    work({ workflows: [workflow("entry", { version: 1 }, (p) => p.step("book", book, { retry: { first: "1m" } }))] });
     await client().start("entry", null, { id: "1" });
     const page = await visit("run/entry/1");
     for (const button of ["Try now…", "Try"]) await press(page, button);
@@ -152,13 +152,13 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   });
 
   test("offers force only after a refusal that names it, and repairs only as its dry run has said", async () => {
-    const rental = process("rental", { version: 1 }, async (p) => {
+    const rental = workflow("rental", { version: 1 }, async (p) => {
       await p.step("charge", () => null);
       p.defer(() => p.step("refund", () => null));
       await p.inbox("address");
       await p.step("ship", () => Promise.reject(new Failure("no truck")));
     });
-    work({ processes: [rental] });
+    work({ workflows: [rental] });
     await client().start(rental, null, { id: "1" });
     await client().tell("rental/1", "address", "Main Street");
     await client().getRun("rental/1", { until: "failed", wait: "30s" });
@@ -228,11 +228,11 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   });
 
   test("opens a long run at its end, and reads a large value on demand", async () => {
-    const long = process("long", { version: 1 }, async (p) => {
+    const long = workflow("long", { version: 1 }, async (p) => {
       await p.step("large", () => `${"x".repeat(5000)} the rest`);
       await Promise.all(Array.from({ length: 130 }, (_, n) => p.step(`step ${n + 1}`, () => n)));
     });
-    work({ processes: [long] });
+    work({ workflows: [long] });
     await client().result(await client().start(long, null, { id: "1" }));
     const page = await visit("run/long/1");
     await see(page, "step 130 ", "Timeline");
@@ -246,8 +246,8 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   });
 
   test("says why a run shows little", async () => {
-    const brief = process("brief", { version: 1, keep: "result" }, (p) => p.step("secret", () => "fine"));
-    work({ processes: [brief] });
+    const brief = workflow("brief", { version: 1, keep: "result" }, (p) => p.step("secret", () => "fine"));
+    work({ workflows: [brief] });
     await client().result(await client().start(brief, null, { id: "1" }));
     await client().putState("plain/1", {});
     const page = await visit("run/brief/1");
@@ -267,7 +267,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("shows markup in every field of a run as text", async () => {
     const markup = (field: string) => `<img src=x onerror=${field}()>`;
-    const hostile = process("hostile", { version: markup("version") }, async (p, input: string) => {
+    const hostile = workflow("hostile", { version: markup("version") }, async (p, input: string) => {
       p.vars[markup("varName")] = input;
       await p.step(markup("step"), () => markup("output"));
       await p.inbox(markup("inbox"));
@@ -275,7 +275,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
         throw new Failure(markup("error"), { code: markup("code"), details: markup("details") });
       });
     });
-    work({ processes: [hostile], name: markup("worker") });
+    work({ workflows: [hostile], name: markup("worker") });
     const { id } = await client().start(hostile, markup("input"), { id: markup("id"), labels: { a: markup("label") } });
     await client().tell(id, markup("inbox"), markup("message"));
     const fields = {

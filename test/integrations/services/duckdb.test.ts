@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { Failure, process as durable } from "../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
 import { needs } from "../../needs.js";
 import { printed, useStage } from "../../e2e/cli/stage.js";
 
@@ -16,11 +16,11 @@ describe.runIf(needs("duckdb"))("DuckDB", () => {
 
   test("the query of the manual counts each step once, whatever the values are", async () => {
     const declined = new Set<unknown>(["declined", "retried"]);
-    const order = durable("order", { version: 1 }, async (p, input: unknown) => {
+    const order = workflow("order", { version: 1 }, async (p, input: unknown) => {
       await p.step("reserve", () => input);
       await p.step("charge", () => (declined.has(input) ? Promise.reject(new Failure("declined")) : 1));
     });
-    deploy({ processes: [order] });
+    deploy({ workflows: [order] });
     const inputs = ["declined", "retried", 2 ** 53 - 1, { a: [1, "b"] }, "half \ud83d, \0 and \n"];
     for (const [at, input] of inputs.entries())
       await until((await client().start(order, input, { id: `${at}` })).id, ({ EndedAt }) => EndedAt);

@@ -1,7 +1,7 @@
 /** In cluster version 3, each change of a run is one entry, and what cannot outlive a run ends with it. */
 import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, object, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 
 useTestCluster({ clusterVersion: 3 });
@@ -21,16 +21,16 @@ const backOff: Code = (p) => p.step("bank", () => Promise.reject(new Error("the 
 const codeOf = ({ code }: Failure) => code;
 const pay = activity<string, null>("tasks", "pay");
 const activities = [implement(pay, (what) => (ran.push(what), null))];
-const sleeper = process("sleeper", { version: 1 }, wait);
-const failing = process("failing", { version: 1 }, (p) => bank(p));
+const sleeper = workflow("sleeper", { version: 1 }, wait);
+const failing = workflow("failing", { version: 1 }, (p) => bank(p));
 const account = object("account", { version: 1 }, { initial: () => 0, handlers: { wait } });
 const authorization = "Bearer slct_test";
 const secret = { codec: encrypted(new Uint8Array(16)) };
 
 /** Starts `main/1`, and lets it run until it waits. No worker serves its activities. */
 async function begin(code: Code, options: Partial<typeof secret> = {}) {
-  const main = process("main", { version: 1 }, code);
-  const worker = quietWorker({ processes: [main, sleeper, failing, ...account.processes], ...options });
+  const main = workflow("main", { version: 1 }, code);
+  const worker = quietWorker({ workflows: [main, sleeper, failing, ...account.workflows], ...options });
   const client = cluster.newClient(options);
   await client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
@@ -172,7 +172,7 @@ describe("a reset", () => {
     await worker.stop();
     for (const n of [2, 3]) await cluster.client.tell("main/1", "x", n);
     await post("reset", { From: "a" });
-    quietWorker({ processes: [main], activities });
+    quietWorker({ workflows: [main], activities });
     expect(await cluster.client.result("main/1")).toEqual([1, 2, 3]);
     expect(names().split(" ").sort()).toEqual(["a", "a", "early", "late"]);
   });
@@ -180,8 +180,8 @@ describe("a reset", () => {
   test("takes a limited run from the worker that executes its step", async () => {
     const hang = (p: ProcessContext) =>
       p.step("hang", ({ signal }) => ran.push("hang") > 2 || once(signal, "abort").then(() => false));
-    const main = process("main", { version: 1, concurrency: 1 }, (p) => step(p, "a").then(() => hang(p)));
-    cluster.worker({ processes: [main], warn: () => undefined });
+    const main = workflow("main", { version: 1, concurrency: 1 }, (p) => step(p, "a").then(() => hang(p)));
+    cluster.worker({ workflows: [main], warn: () => undefined });
     await cluster.client.start(main, null, { id: "1" });
     await until(() => ran.includes("hang"));
     expect(await post("reset", { From: "hang" })).toMatchObject({ Again: [{ Name: "hang", Status: "running" }] });
@@ -246,7 +246,7 @@ describe.for<[string, (id: string) => Promise<unknown>]>([
     }, secret);
     await end("main/1");
     await cluster.advance(1);
-    quietWorker({ processes: [], activities, ...secret });
+    quietWorker({ workflows: [], activities, ...secret });
     await cluster.untilQuiescent();
     expect(ran).toEqual(["spawned"]);
     expect((await cluster.client.listRuns({ status: "cancelled", limit: 1000 })).Runs).toHaveLength(length);
@@ -271,7 +271,7 @@ describe.for<[string, (id: string) => Promise<unknown>]>([
     const { main, client } = await begin((p) => p.call(pay, "called"), secret);
     await end("main/1");
     await client.start(main, null, { id: "1", ifEnded: "restart" });
-    quietWorker({ processes: [], activities, ...secret });
+    quietWorker({ workflows: [], activities, ...secret });
     await cluster.untilQuiescent();
     expect(ran).toEqual(["called"]);
   });
@@ -290,7 +290,7 @@ test.for(["cancel", "terminate"])("%s ends a paused run of cluster version 2, an
   await cluster.client.patchState("main/1", { Lock, AtEnd: null, ResumeOn: null });
   await cluster.client.pauseState("main/1");
   await post(verb);
-  quietWorker({ processes: [], activities });
+  quietWorker({ workflows: [], activities });
   await cluster.untilQuiescent();
   expect([await statusOf(), ran]).toEqual([expect.stringContaining(verb), []]);
 });

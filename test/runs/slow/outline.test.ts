@@ -1,14 +1,14 @@
 /** A retry or a fork reads only the beginning of a long journal as it is. It decides as if it had read all of it. */
 import { expect, test } from "vitest";
 import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import { Failure, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../fixture.js";
 
 useTestCluster();
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
-const child = process("child", { version: 1 }, (_, n: number) => Promise.resolve(n));
+const child = workflow("child", { version: 1 }, (_, n: number) => Promise.resolve(n));
 const fail = (p: ProcessContext) => p.step("bank", () => Promise.reject(new Failure("the bank is down")));
 async function polls(p: ProcessContext, name = "poll") {
   for (let n = 0; n < 4; n++) await p.step(name, () => `${name} ${n}`).then(() => p.sleep(1));
@@ -54,11 +54,11 @@ async function storedOf(id: string) {
 test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }]) => {
   const outcomes: unknown[] = [];
   for (const length of [100_000, 1_100_000]) {
-    const main = process<string | null, void>(`main${length}`, { version: 1 }, async (p) => {
+    const main = workflow<string | null, void>(`main${length}`, { version: 1 }, async (p) => {
       await p.step("pad", () => "x".repeat(length));
       await code(p);
     });
-    const worker = startWorker({ processes: [main, child], name: "w1" });
+    const worker = startWorker({ workflows: [main, child], name: "w1" });
     const { id } = await cluster.client.start(main, isInputLarge ? "i".repeat(20_000) : null);
     await cluster.complete(failureOf(cluster.client.result(id)));
     await cluster.complete(worker.stop());
@@ -74,13 +74,13 @@ test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }])
 });
 
 test("a retry that would have to move more than a request holds says what to do", async () => {
-  const main = process("main", { version: 1 }, async (p) => {
+  const main = workflow("main", { version: 1 }, async (p) => {
     const pages = async () => {
       for (let n = 0; n < 5; n++) await p.step("page", () => "x".repeat(1_000_000));
     };
     return (await Promise.allSettled([fail(p), pages()])).map(valueOf);
   });
-  startWorker({ processes: [main] });
+  startWorker({ workflows: [main] });
   const { id } = await cluster.client.start(main, null);
   await cluster.complete(failureOf(cluster.client.result(id)));
   const { code, message } = await failureOf(cluster.client.retry(id));

@@ -41,7 +41,7 @@ const secret = { codec: encrypted(new Uint8Array(16)) };
 
 async function begin(code: Code, options: Partial<typeof secret> = {}): Promise<void> {
   const main = workflow("main", { version: 1 }, code);
-  cluster.worker({ processes: [main, child], activities, warn: () => undefined, ...options });
+  cluster.worker({ workflows: [main, child], activities, warn: () => undefined, ...options });
   client = cluster.newClient(options);
   await client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
@@ -55,7 +55,7 @@ async function beginSlow(code: Code): Promise<void> {
     encode: (text: string) => Buffer.from(text),
     decode: (bytes: Uint8Array) => Buffer.from(bytes).toString(),
   };
-  startWorker({ processes: [main], codec });
+  startWorker({ workflows: [main], codec });
   client = cluster.newClient({ codec });
   await client.start(main, null, { id: "1" });
   await pass(100);
@@ -268,7 +268,7 @@ describe("reset", () => {
     await begin(order);
     await client.reset(id, "b", { version: 22 });
     await cluster.untilQuiescent();
-    quietWorker({ processes: [workflow("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
+    quietWorker({ workflows: [workflow("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
     await client.reset(id, "b", { version: 2 });
     expect([await cluster.complete(client.result(id)), ran]).toEqual(["new", ["a", "b"]]);
   });
@@ -278,7 +278,7 @@ describe("reset", () => {
     const startAt = cluster.time.now() + delayMs;
     await cluster.client.start(main(2), null, { id: "1", startAt });
     await cluster.client.reset(id, undefined, { version: 1 });
-    quietWorker({ processes: [main(1)] });
+    quietWorker({ workflows: [main(1)] });
     expect(await cluster.complete(cluster.client.result(id))).toBe(startAt);
   });
 });

@@ -1,6 +1,6 @@
 /** Starting by name, terminating, forking, previews of retries, lists and actions by filter. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker, work } from "../fixture.js";
 
@@ -25,15 +25,15 @@ async function steps(p: ProcessContext, ...names: string[]) {
 }
 const hang = activity("tasks", "hang");
 const activities = [implement(hang, (_, a) => a.pending())];
-const child = process("child", { version: 1 }, (p, names: string[]) => steps(p, ...names).then(() => names.length));
-const sleeper = process("sleeper", { version: 1 }, (p) => p.sleep("1 day"));
+const child = workflow("child", { version: 1 }, (p, names: string[]) => steps(p, ...names).then(() => names.length));
+const sleeper = workflow("sleeper", { version: 1 }, (p) => p.sleep("1 day"));
 const account = object("account", { version: 1 }, { initial: () => 0, handlers: { wait: (o) => o.sleep("1 day") } });
 
 /** Starts `main/1`, and lets it get as far as it can in a second. */
 async function begin(code: Code, warn?: (line: string) => void) {
-  const main = process("main", { version: 1 }, code);
-  const workflows = [main, child, sleeper, ...account.processes];
-  const worker = startWorker({ processes: workflows, activities, ...(warn && { warn }) });
+  const main = workflow("main", { version: 1 }, code);
+  const workflows = [main, child, sleeper, ...account.workflows];
+  const worker = startWorker({ workflows, activities, ...(warn && { warn }) });
   await cluster.client.start(main, null, { id: "1", labels: { tenant: "acme" } });
   await pass(1000);
   return worker;
@@ -42,10 +42,10 @@ const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
 const codeOf = async (call: Promise<unknown>) => (await failureOf(call)).code;
 
 test("a start by name takes the newest version, and stores that before the first step", async () => {
-  const versionOf = (version: number) => process("main", { version }, (p) => p.step("wait", () => work(100, version)));
+  const versionOf = (version: number) => workflow("main", { version }, (p) => p.step("wait", () => work(100, version)));
   const started = await cluster.client.start("main", null);
   expect(await cluster.client.getRun(started)).not.toHaveProperty("CodeVersion");
-  startWorker({ processes: [versionOf(10), versionOf(9)] });
+  startWorker({ workflows: [versionOf(10), versionOf(9)] });
   await pass(10);
   expect(await cluster.client.getRun(started)).toMatchObject({ Status: "running", CodeVersion: "10" });
   expect(await cluster.complete(cluster.client.result(started))).toBe(10);
@@ -65,17 +65,17 @@ describe("terminate", () => {
     });
     expect(await codeOf(cluster.client.result("main/1"))).toBe("terminated");
     expect(await codeOf(cluster.client.tell("main/1", "x", 1))).toBe("ended");
-    startWorker({ processes: [sleeper], activities });
+    startWorker({ workflows: [sleeper], activities });
     await pass(1);
     expect([await statusOf(task), await statusOf("sleeper/1")]).toEqual(["cancelled", "waiting"]);
   });
 
   test("gives the caller of a paused run an error, and undoes nothing", async () => {
-    const broken = process("broken", { version: 1 }, async (p) => {
+    const broken = workflow("broken", { version: 1 }, async (p) => {
       p.defer(() => step(p, "undo"));
       return (await step(p, "a")).repeat(-1);
     });
-    startWorker({ processes: [broken] });
+    startWorker({ workflows: [broken] });
     await begin((p) => p.call(broken, null, { id: "1" }).catch(({ code }: Failure) => code));
     expect(await cluster.client.getRun("broken/1")).toMatchObject({ Status: "paused", Problem: { Code: "bug" } });
     await cluster.client.terminate("broken/1");
@@ -98,10 +98,10 @@ describe("terminate", () => {
   });
 
   test("stops a run whose short steps follow each other for ever", async () => {
-    const main = process("main", { version: 1 }, (p) =>
+    const main = workflow("main", { version: 1 }, (p) =>
       p.loop(0, async (n, p) => n + (await p.step("spin", () => ran.push("")))),
     );
-    startWorker({ processes: [main] });
+    startWorker({ workflows: [main] });
     await cluster.client.start(main, null, { id: "1" });
     await until(() => ran.length > 10);
     await cluster.client.terminate("main/1");
@@ -110,8 +110,8 @@ describe("terminate", () => {
   });
 
   test("frees the place of the run at its limit", async () => {
-    const single = process("single", { version: 1, concurrency: 1 }, (p) => p.inbox("go"));
-    startWorker({ processes: [single] });
+    const single = workflow("single", { version: 1, concurrency: 1 }, (p) => p.inbox("go"));
+    startWorker({ workflows: [single] });
     for (const id of ["1", "2"]) await cluster.client.start(single, null, { id }).then(() => pass(1));
     await cluster.client.tell("single/2", "go", "second");
     await cluster.client.terminate("single/1");
@@ -227,7 +227,7 @@ describe("fork", () => {
 
   test("goes on in another version", async () => {
     await begin((p) => steps(p, "a", "bank"));
-    startWorker({ processes: [process("main", { version: 2 }, (p) => steps(p, "a", "other"))] });
+    startWorker({ workflows: [workflow("main", { version: 2 }, (p) => steps(p, "a", "other"))] });
     await cluster.complete(cluster.client.result(await cluster.client.fork("main/1", { from: "bank", version: 2 })));
     expect(ran).toEqual(["a", "bank", "other"]);
   });
@@ -288,7 +288,7 @@ test.for<[string, Code, string | undefined, string, string]>([
 });
 
 describe("many runs", () => {
-  const many = process("many", { version: 1 }, async (p, what: string) => {
+  const many = workflow("many", { version: 1 }, async (p, what: string) => {
     if (what === "failed") throw new Failure("no");
     if (what === "retrying")
       await p.step("flaky", () => (isDown ? Promise.reject(new Error("busy")) : 1), { retry: { first: "1m" } });
@@ -299,7 +299,7 @@ describe("many runs", () => {
     (await cluster.client.listRuns({ status })).Runs.map(({ ID }) => ID);
 
   beforeEach(async () => {
-    startWorker({ processes: [many] });
+    startWorker({ workflows: [many] });
     for (const id of all) await cluster.client.start(many, id, { id, labels: { own: "1" } });
     await cluster.client.putState("many/plain", { Data: 1 });
     await pass(1);
@@ -322,11 +322,11 @@ describe("many runs", () => {
   });
 
   test("that begin to retry at the same moment on a new worker are all found", async () => {
-    const flaky = process("flaky", { version: 1 }, (p) =>
+    const flaky = workflow("flaky", { version: 1 }, (p) =>
       p.step("call", () => work(5).then(() => Promise.reject(new Error("busy")))),
     );
     for (const id of ["1", "2", "3"]) await cluster.client.start(flaky, null, { id });
-    startWorker({ processes: [flaky] });
+    startWorker({ workflows: [flaky] });
     await pass(10);
     expect((await cluster.client.listRuns({ type: "flaky", status: "retrying" })).Runs).toHaveLength(3);
   });

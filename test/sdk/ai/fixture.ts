@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 import { expect, onTestFinished } from "vitest";
 import type { Client } from "../../../sdk/client.js";
-import { process, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { workflow, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { streamOf } from "./script.js";
 
@@ -20,8 +20,8 @@ export async function started<T>(
     await cluster.close();
     expect(logs.filter((line) => /every replay|not awaited/.test(line))).toEqual([]);
   });
-  const agent = process("agent", { version: 1 }, code);
-  cluster.worker({ processes: [agent], logger: { debug: log, info: log, warn: log, error: log }, ...more });
+  const agent = workflow("agent", { version: 1 }, code);
+  cluster.worker({ workflows: [agent], logger: { debug: log, info: log, warn: log, error: log }, ...more });
   await client.start(agent, null, { id: "1" });
   const id = "agent/1";
   const result = () => cluster.complete(client.result<T>(id));

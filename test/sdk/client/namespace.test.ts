@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
 import { createClient, recv, type Client } from "../../../sdk/client.js";
-import { process as durable, worker } from "../../../sdk/sdk.js";
+import { workflow, worker } from "../../../sdk/sdk.js";
 import { startLocalServer, type LocalServer } from "../../api/local-server.js";
 
 let server: LocalServer;
@@ -54,13 +54,13 @@ test("channels and request IDs stay apart", async () => {
 });
 
 test("why finds a circle through a promise and a result", async () => {
-  const child = durable<string, unknown>("child", { version: 1 }, (p) => p.result("parent/1"));
-  const parent = durable("parent", { version: 1 }, async (p) => {
+  const child = workflow<string, unknown>("child", { version: 1 }, (p) => p.result("parent/1"));
+  const parent = workflow("parent", { version: 1 }, async (p) => {
     const response = p.promise();
     p.spawn(child, response.id, { id: "1" });
     await response;
   });
-  const running = worker({ processes: [parent, child], client: shop });
+  const running = worker({ workflows: [parent, child], client: shop });
   await shop.start(parent, null, { id: "1" });
   await expect
     .poll(() => shop.why("parent/1"), { timeout: 20_000 })

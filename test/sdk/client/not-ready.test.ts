@@ -2,18 +2,18 @@
  * A caller whose wait for a result is over learns what holds the process up.
  */
 import { expect, test } from "vitest";
-import { activity, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 const stamp = activity("office", "stamp", { timeout: "1s" });
-const nap = process("nap", { version: 1 }, (p) => p.sleep("1d"));
-const broken = process("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
+const nap = workflow("nap", { version: 1 }, (p) => p.sleep("1d"));
+const broken = workflow("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
 
 async function errorAfter(wait: number, run: (p: ProcessContext) => PromiseLike<unknown>) {
-  const caller = process("caller", { version: 1 }, run);
-  quietWorker({ processes: [caller, nap, broken] });
+  const caller = workflow("caller", { version: 1 }, run);
+  quietWorker({ workflows: [caller, nap, broken] });
   await cluster.client.start(caller, null, { id: "1" });
   await cluster.untilQuiescent();
   return errorOfResult(wait);

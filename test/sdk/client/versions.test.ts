@@ -1,12 +1,12 @@
 /** Lists of runs by the version of their code, and of all that are open. */
 import { expect, test } from "vitest";
 import type { ListRunsOptions } from "../../../sdk/client.js";
-import { encrypted, process } from "../../../sdk/sdk.js";
+import { encrypted, workflow } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-const nap = (version: number) => process("nap", { version }, (p, time: string) => p.sleep(time));
+const nap = (version: number) => workflow("nap", { version }, (p, time: string) => p.sleep(time));
 const key = encrypted(new Uint8Array(16));
 
 test.for([
@@ -14,7 +14,7 @@ test.for([
   { name: "encoded", codec: [key] },
 ])("$name runs are listed and counted by version", async ({ codec }) => {
   const client = cluster.newClient({ codec });
-  quietWorker({ processes: [nap(1), nap(2)], codec });
+  quietWorker({ workflows: [nap(1), nap(2)], codec });
   const runs = { a: [1, "1s"], b: [1, "1h"], c: [2, "1h"], d: [1, "1h"] } as const;
   for (const [id, [version, time]] of Object.entries(runs)) await client.start(nap(version), time, { id });
   await cluster.advance("1m");

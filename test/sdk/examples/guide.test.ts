@@ -23,7 +23,7 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 useTestCluster();
 beforeEach(() => {
   cluster.worker({
-    workflows: [approval, batch, child, delivery, door, film, parent, retrying, saga, together, ...counter.processes],
+    workflows: [approval, batch, child, delivery, door, film, parent, retrying, saga, together, ...counter.workflows],
     activities: [picking, rendering],
   });
 });

@@ -1,6 +1,6 @@
 /** A new version takes over after a crash in a step: the step keeps its idempotency key, and no other one gets it. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, Failure, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -42,8 +42,8 @@ describe.for([
         begunKey = idempotencyKey;
         worker.kill();
       });
-    const old = process("main", { version: 1 }, (p) => place(p, dying));
-    const worker = quietWorker({ processes: [old], codec, lease: "2s" });
+    const old = workflow("main", { version: 1 }, (p) => place(p, dying));
+    const worker = quietWorker({ workflows: [old], codec, lease: "2s" });
     for (const id of ids) {
       await cluster.newClient({ codec }).start(old, null, { id });
       await cluster.untilQuiescent();
@@ -54,8 +54,8 @@ describe.for([
   }
 
   function deploy(version: number, place: Place, rest: Code) {
-    const main = process("main", { version, migrate: () => ({ input: null }) }, (p) => place(p, rest));
-    return quietWorker({ processes: [main], codec });
+    const main = workflow("main", { version, migrate: () => ({ input: null }) }, (p) => place(p, rest));
+    return quietWorker({ workflows: [main], codec });
   }
   const end = () => cluster.complete(cluster.client.getRun("main/1", { until: "ended", wait: "40s" }));
 

@@ -1,6 +1,6 @@
 /** What a run shows when its worker gives it back, and what its timeline says about a lost attempt. */
 import { beforeEach, expect, test } from "vitest";
-import { activity, encrypted, implement, process, type Codec, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, encrypted, implement, workflow, type Codec, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -30,8 +30,8 @@ const attemptsOf = async (id: string) =>
 
 /** Starts a run whose worker loses the key service before the run begins, or while it sleeps. */
 async function giveBack(side: typeof down, when: "at the start" | "after a wait"): Promise<void> {
-  const main = process("main", { version: 1, concurrency: 1 }, (p) => p.sleep("1s").then(() => charge(p)));
-  quietWorker({ processes: [main], codec });
+  const main = workflow("main", { version: 1, concurrency: 1 }, (p) => p.sleep("1s").then(() => charge(p)));
+  quietWorker({ workflows: [main], codec });
   if (when === "at the start") down = side;
   await client().start(main, null, { id: "1" });
   await cluster.untilQuiescent();
@@ -69,10 +69,10 @@ test.for([
 });
 
 test("a step whose result cannot be stored runs once during the outage, and its attempt has the reason", async () => {
-  const main = process("main", { version: 1 }, (p) =>
+  const main = workflow("main", { version: 1 }, (p) =>
     p.step("charge", ({ idempotencyKey }) => void (keys.push(idempotencyKey) === 1 && (down = "encode"))),
   );
-  quietWorker({ processes: [main], codec });
+  quietWorker({ workflows: [main], codec });
   await client().start(main, null, { id: "1" });
   await cluster.advance("2m");
   expect(keys).toHaveLength(1);
@@ -85,10 +85,10 @@ test("a step whose result cannot be stored runs once during the outage, and its 
 });
 
 test("a step with one attempt fails with that reason", async () => {
-  const main = process("main", { version: 1 }, (p) =>
+  const main = workflow("main", { version: 1 }, (p) =>
     p.step("charge", () => void (down = "encode"), { retry: { attempts: 1 } }),
   );
-  quietWorker({ processes: [main], codec });
+  quietWorker({ workflows: [main], codec });
   await client().start(main, null, { id: "1" });
   await cluster.advance("2m");
   down = undefined;
@@ -111,10 +111,10 @@ test.for([
   const render = () =>
     ++begun === 1 ? new Promise<null>(() => undefined) : begun === 2 ? Promise.reject(new Error("busy")) : null;
   const task = activity<null, null>("tasks", "render", { retry: { attempts } });
-  const main = process("main", { version: 1 }, (p) =>
+  const main = workflow("main", { version: 1 }, (p) =>
     of === "a step" ? p.step("render", render, { retry: { attempts } }) : p.call(task, null, { id: "1" }),
   );
-  const options = { processes: [main], activities: [implement(task, render)], grace: 0 };
+  const options = { workflows: [main], activities: [implement(task, render)], grace: 0 };
   const worker = quietWorker(options);
   await cluster.client.start(main, null, { id: "1" });
   await until(() => begun === 1);

@@ -9,8 +9,8 @@ useTestCluster();
 type Job = ReturnType<typeof jobWith>;
 
 async function startAll(job: Job, inputs: readonly string[]): Promise<string[]> {
-  quietWorker({ processes: [job] });
-  cluster.worker({ processes: [job], warn: () => undefined });
+  quietWorker({ workflows: [job] });
+  cluster.worker({ workflows: [job], warn: () => undefined });
   const ids = [];
   for (const input of inputs) {
     ids.push((await cluster.client.start(job, input)).id);
@@ -94,7 +94,7 @@ test.for([{ concurrency: 0 }, { concurrency: 1.5 }, { rate: "0/s" }, { rate: "2"
 
 test("the time of a run counts from its start, in any zone", async () => {
   const job = jobWith({});
-  quietWorker({ processes: [job] });
+  quietWorker({ workflows: [job] });
   const started = await cluster.client.start(job, "", {
     startAt: "2030-01-01T09:00:00+08:00[Asia/Shanghai]",
     timeout: "10s",

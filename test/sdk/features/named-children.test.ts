@@ -1,12 +1,12 @@
 /** A child with a key from the code may belong to another run. */
 import { expect, test } from "vitest";
-import { Failure, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-const job = process("job", { version: 1 }, (p) => p.sleep("1h"));
-const owner = process("owner", { version: 1 }, (p) => p.call(job, null, { id: "shared" }));
+const job = workflow("job", { version: 1 }, (p) => p.sleep("1h"));
+const owner = workflow("owner", { version: 1 }, (p) => p.call(job, null, { id: "shared" }));
 const keys = ["shared", "own"];
 const fail = (p: ProcessContext) => p.sleep("1s").then(() => Promise.reject(new Failure("down")));
 
@@ -14,8 +14,8 @@ test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   ["scope", (p) => p.scope((p) => Promise.all([...keys.map((id) => p.spawn(job, null, { id }).result), fail(p)]))],
   ["map", (p) => p.map([...keys, ""], (id, p) => (id ? p.call(job, null, { id }) : fail(p)))],
 ])("a %s that fails cancels no child that another run has started", async ([, code]) => {
-  const main = process("main", { version: 1 }, code);
-  quietWorker({ processes: [job, owner, main] });
+  const main = workflow("main", { version: 1 }, code);
+  quietWorker({ workflows: [job, owner, main] });
   for (const caller of [owner, main]) {
     await cluster.client.start(caller, null);
     await cluster.advance("1m");

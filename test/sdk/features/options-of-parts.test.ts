@@ -1,7 +1,7 @@
 /** Wrong options of activities, objects, children and handlers, and the guard that stops a library. */
 import { runInThisContext } from "node:vm";
 import { expect, test } from "vitest";
-import { activity, implement, object, process, serve } from "../../../sdk/sdk.js";
+import { activity, implement, object, workflow, serve } from "../../../sdk/sdk.js";
 import { cluster, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -12,10 +12,10 @@ test("each gets one warning, and the program goes on", async () => {
   const slip: object = { timout: "1s" };
   const charge = activity("bank", "charge", slip);
   const counter = object("counter", { version: 1, ...slip }, { initial: () => 0, handlers: {} });
-  const main = process("main", { version: 1 }, async (p) => {
+  const main = workflow("main", { version: 1 }, async (p) => {
     for (let n = 0; n < 2; n++) await p.call(charge, null, slip);
   });
-  cluster.worker({ processes: [main, ...counter.processes], activities: [implement(charge, () => undefined)], warn });
+  cluster.worker({ workflows: [main, ...counter.workflows], activities: [implement(charge, () => undefined)], warn });
   await cluster.client.result(await cluster.client.start(main));
   serve({ unsigned: true, warn, ...slip });
   const places = ["object counter", "activity charge", "the start of bank", "serve"];

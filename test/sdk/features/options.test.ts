@@ -1,6 +1,6 @@
 /** Options that are unknown, empty or senseless: each gets one warning, and the program goes on. */
 import { beforeEach, expect, test } from "vitest";
-import { act, end, goto, machine, process, service, type AnyProcess } from "../../../sdk/sdk.js";
+import { act, end, goto, machine, workflow, service, type AnyProcess } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -10,7 +10,7 @@ const warn = (warning: string) => void warnings.push(warning);
 beforeEach(() => void (warnings = []));
 
 async function runTwice(definition: AnyProcess): Promise<void> {
-  cluster.worker({ processes: [definition], warn });
+  cluster.worker({ workflows: [definition], warn });
   const client = cluster.newClient({ onWarning: () => undefined });
   for (let n = 0; n < 2; n++) await cluster.complete(client.result(await client.start(definition, {} as never)));
 }
@@ -29,13 +29,13 @@ test.each<[object, string]>([
   [{ rate: { key: () => NaN, limit: "9/s" } }, "`rate.key` gives NaN"],
   [{ rate: { key: () => Promise.resolve("a"), limit: "9/s" } }, "gives a promise"],
 ])("a definition with %o", async (options, warning) => {
-  await runTwice(process("job", { version: 1, ...options }, () => Promise.resolve()));
+  await runTwice(workflow("job", { version: 1, ...options }, () => Promise.resolve()));
   expect(warnings).toEqual([expect.stringContaining(warning)]);
 });
 
 test("a limit that cannot work names its definition and the cause", () => {
   const define = (concurrency: unknown) => () =>
-    process("job", { version: 1, concurrency: concurrency as never }, () => Promise.resolve());
+    workflow("job", { version: 1, concurrency: concurrency as never }, () => Promise.resolve());
   expect(define({ limt: 1 })).toThrow(/^job: .*did you mean `concurrency.limit`/);
   expect(define(null)).toThrow(/`concurrency` must be .*, not null/);
 });
@@ -48,7 +48,7 @@ test.each<[object, string]>([
   [{ retry: { first: "soon" } }, `not "soon"`],
   [{ retry: { never: "code" } }, "`retry.never` must be a list"],
 ])("a step with %o", async (options, warning) => {
-  await runTwice(process("job", { version: 1 }, (p) => p.step("s", () => 1, options)));
+  await runTwice(workflow("job", { version: 1 }, (p) => p.step("s", () => 1, options)));
   expect(warnings).toEqual([expect.stringContaining(warning)]);
 });
 
@@ -73,7 +73,7 @@ test("a worker", () => {
 
 test("a client and its calls, without the values of secrets", async () => {
   const client = cluster.newClient({ onWarning: warn, ...({ tokn: "secret", batch: "secret" } as object) });
-  const job = process("job", { version: 1, ...{ timout: 1 } }, () => Promise.resolve());
+  const job = workflow("job", { version: 1, ...{ timout: 1 } }, () => Promise.resolve());
   for (let n = 0; n < 2; n++) {
     await client.start(job, null, { ID: "1" } as never);
     await client.listStates({ label: { tenant: "a" } } as never);

@@ -1,7 +1,7 @@
 /** Signals that do not fit their schema: when a run refuses them, and what goes on meanwhile. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { z } from "zod";
-import { channel, encrypted, Failure, process, type ProcessContext, type SlctError } from "../../../sdk/sdk.js";
+import { channel, encrypted, Failure, workflow, type ProcessContext, type SlctError } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -13,10 +13,10 @@ beforeEach(() => void ([ran, keys] = [[], new Set()]));
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 const step = (p: ProcessContext, name: string) =>
   p.step(name, ({ idempotencyKey }) => (ran.push(name), keys.add(idempotencyKey), name));
-const define = (code: Code) => process("main", { version: 1 }, code);
+const define = (code: Code) => workflow("main", { version: 1 }, code);
 
 async function begin(code: Code) {
-  const worker = quietWorker({ processes: [define(code)] });
+  const worker = quietWorker({ workflows: [define(code)] });
   await cluster.client.start(define(code), null, { id: "1" });
   await cluster.untilQuiescent();
   return worker;
@@ -53,7 +53,7 @@ describe.for([
     expect([(await run()).Status, (await run()).Problem]).toEqual(["waiting", undefined]);
     expect(await refusals()).toHaveLength(2);
     await worker.stop();
-    quietWorker({ processes: [define(code)] });
+    quietWorker({ workflows: [define(code)] });
     await tell(3);
     expect([(await run()).Output, ran, keys.size]).toEqual([["reserve", 3, "pay"], ["reserve", "pay"], 2]);
   });
@@ -90,7 +90,7 @@ describe.for([
     await tell("one", 2);
     expect([await run(), ran]).toMatchObject([{ Status: "paused", Problem: { Code: "bug" } }, ["alert"]]);
     await worker.stop();
-    quietWorker({ processes: [define(paying((p) => p.inbox(amount)))] });
+    quietWorker({ workflows: [define(paying((p) => p.inbox(amount)))] });
     await cluster.client.resumeState("main/1");
     await cluster.untilQuiescent();
     expect([(await run()).Output, ran, keys.size]).toEqual(["pay", ["alert", "pay"], 2]);
@@ -104,7 +104,7 @@ function isNumberLater(value: unknown): Promise<boolean> {
 test("the timeline and the log have the error of the schema", async () => {
   const warnings: string[] = [];
   const main = define((p) => p.inbox(amount));
-  quietWorker({ processes: [main], warn: (message) => void warnings.push(message) });
+  quietWorker({ workflows: [main], warn: (message) => void warnings.push(message) });
   await cluster.client.startAndTell(main, null, "amount", "one", { id: "1" });
   await cluster.untilQuiescent();
   await tell(2);
@@ -128,7 +128,7 @@ test("a retry after a compensation keeps the valid signal", async () => {
 test("a worker with a codec refuses encoded and plain signals", async () => {
   const codec = encrypted(new Uint8Array(16));
   const [main, client] = [define((p) => p.inbox(amount)), cluster.newClient({ codec })];
-  quietWorker({ processes: [main], codec });
+  quietWorker({ workflows: [main], codec });
   await client.startAndTell(main, null, "amount", "one", { id: "1" });
   await tell("two");
   await client.tell("main/1", amount, 3);

@@ -1,6 +1,6 @@
 /** Which runs a retry reaches: handles, filters, and whole names of other namespaces. */
 import { expect, test } from "vitest";
-import { Failure, process } from "../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -8,14 +8,14 @@ useTestCluster({ namespace: undefined });
 /** An order whose payment has failed after its charge. */
 async function failedOrder(namespace?: string) {
   const ran: string[] = [];
-  const payment = process("payment", { version: 1, concurrency: 1 }, async (p) => {
+  const payment = workflow("payment", { version: 1, concurrency: 1 }, async (p) => {
     await p.step("charge", () => void ran.push("charge"), { retry: { attempts: 1 } });
     await p.step("receipt", () => {
       if (ran.push("receipt") === 2) throw new Failure("mail is down");
     });
   });
-  const order = process("order", { version: 1 }, (p) => p.call(payment, null, { id: "1" }));
-  quietWorker({ processes: [order, payment], namespace });
+  const order = workflow("order", { version: 1 }, (p) => p.call(payment, null, { id: "1" }));
+  quietWorker({ workflows: [order, payment], namespace });
   const client = cluster.newClient({ namespace });
   const started = await client.start(order, null, { id: "1", labels: { tenant: "a" } });
   await failureOf(client.result(started));
@@ -32,12 +32,12 @@ test.each(["shop:order/1", { prefix: "shop:order/" }])("a retry of %j stays in t
 });
 
 test("a retry by the whole name opens a rejected promise again", async () => {
-  const asking = process("asking", { version: 1 }, async (p) => {
+  const asking = workflow("asking", { version: 1 }, async (p) => {
     const answer = p.promise();
     p.vars["id"] = answer.id;
     return answer;
   });
-  quietWorker({ processes: [asking], namespace: "shop" });
+  quietWorker({ workflows: [asking], namespace: "shop" });
   const client = cluster.newClient({ namespace: "shop" });
   const started = await client.start(asking, null, { id: "a:b" });
   const { id } = await client.vars<{ id: string }>(started.id, { until: (vars) => vars.id });
@@ -90,11 +90,11 @@ test("other calls that change many refuse a slip too", async () => {
 
 test("tell, vars and cancel take a handle for its ID", async () => {
   const { client } = cluster;
-  const waiting = process("waiting", { version: 1 }, async (p) => {
+  const waiting = workflow("waiting", { version: 1 }, async (p) => {
     p.vars["got"] = await p.inbox("in");
     await p.sleep("1h");
   });
-  quietWorker({ processes: [waiting] });
+  quietWorker({ workflows: [waiting] });
   const started = (await client.start(waiting)) as never;
   await client.tell(started, "in", 7);
   expect(await client.vars(started, { until: ({ got }) => got })).toEqual({ got: 7 });

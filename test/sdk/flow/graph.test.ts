@@ -2,7 +2,7 @@
  * Flows as values: steps, the graph they make, statuses, messages.
  */
 import { describe, expect, test } from "vitest";
-import { activity, flow, flowStatuses, flowStatusOf, flowStatusValue, process, RawMessage } from "../../../sdk/sdk.js";
+import { activity, flow, flowStatuses, flowStatusOf, flowStatusValue, workflow, RawMessage } from "../../../sdk/sdk.js";
 import { step, stepText, withHeader, type Failure, type FlowStep, type StepInput } from "../../../sdk/sdk.js";
 import { beginningWith, levelsOf } from "../../../sdk/flow/graph.js";
 import { inputText, messageData, responseOf } from "../../../sdk/flow/message.js";
@@ -87,7 +87,7 @@ describe("F5 a step", () => {
   });
 
   test("may be done by a process", () => {
-    const double = process("double", { version: 2 }, (_, input: StepInput) => Promise.resolve(input.step));
+    const double = workflow("double", { version: 2 }, (_, input: StepInput) => Promise.resolve(input.step));
     expect(step("a", { endpoint: double }).endpoint).toEqual({ uri: "process://double/2" });
     const wrapped = { ...double, wrap: () => null };
     expect(failureOf(() => step("a", { endpoint: wrapped }))).toMatchObject({ code: "bad_endpoint" });

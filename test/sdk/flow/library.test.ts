@@ -2,7 +2,7 @@
  * Flows and steps that are kept at the service, and steps by HTTP.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, flow, flowProcesses, flows, implement, step } from "../../../sdk/sdk.js";
+import { activity, flow, flowWorkflows, flows, implement, step } from "../../../sdk/sdk.js";
 import type { CallReport, FlowCallOptions, Flows, Json, StepInput } from "../../../sdk/sdk.js";
 import { cluster, failureOf, useTestCluster } from "../cluster-fixture.js";
 
@@ -17,7 +17,7 @@ const work1 = step("one", { endpoint: work });
 
 function startWorker(options: FlowCallOptions = {}): void {
   const activities = [implement(work, ({ step, request }) => `${step} of ${JSON.stringify(request.body)}`)];
-  cluster.worker({ processes: flowProcesses(options), activities });
+  cluster.worker({ workflows: flowWorkflows(options), activities });
 }
 
 describe("F9 flows", () => {

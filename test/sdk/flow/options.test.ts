@@ -2,7 +2,7 @@
  * Options of flows and steps, and what goes between steps.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { flow, process, step, withHeader, type StepInput } from "../../../sdk/sdk.js";
+import { flow, workflow, step, withHeader, type StepInput } from "../../../sdk/sdk.js";
 import { failureOf } from "../cluster-fixture.js";
 import { byHand, done, Workshop } from "./workshop.js";
 
@@ -99,10 +99,10 @@ describe("F11 options", () => {
 
 describe("F5 what is between steps", () => {
   test("a step is given the request and what the steps before it have answered, and keeps what it answered", async () => {
-    const first = process("first", { version: 1 }, (_, { request }: StepInput) =>
+    const first = workflow("first", { version: 1 }, (_, { request }: StepInput) =>
       Promise.resolve(withHeader({ etag: "7" }, { got: request.body })),
     );
-    shop.cluster.worker({ processes: [first] });
+    shop.cluster.worker({ workflows: [first] });
     const header = { tenant: "t1" };
     const steps = [step("a", { endpoint: first }), byHand("b", { requires: ["a"] })];
     const id = await shop.all.execute(flow("pass", steps), { n: 1 }, { header, id: "1" });

@@ -1,7 +1,7 @@
 /**
  * Work for flows in tests: done at once, or by hand when the test says so; what was done is written down.
  */
-import { activity, flowProcesses, flows, implement, step } from "../../../sdk/sdk.js";
+import { activity, flowWorkflows, flows, implement, step } from "../../../sdk/sdk.js";
 import {
   Failure,
   type FlowCallOptions,
@@ -50,9 +50,9 @@ export class Workshop {
 
   /** Begins to work. */
   serve(options: FlowCallOptions & Pick<WorkerOptions, "processes" | "activities" | "warn"> = {}): this {
-    const { processes: workflows = [], activities = [], warn, ...calls } = options;
+    const { workflows: workflows = [], activities = [], warn, ...calls } = options;
     this.cluster.worker({
-      processes: [...flowProcesses(calls), ...workflows],
+      workflows: [...flowWorkflows(calls), ...workflows],
       activities: [...this.activities, ...activities],
       cached: 0,
       ...(warn && { warn }),

@@ -1,7 +1,7 @@
 /** What limits cost, and the arithmetic of rates. */
 import { expect, test } from "vitest";
 import { fitsAt, recent, withStart } from "../../../select/limits/starts.js";
-import { process, type Limits } from "../../../sdk/sdk.js";
+import { workflow, type Limits } from "../../../sdk/sdk.js";
 import { chanceOf } from "../../../src/testing/plan.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
@@ -15,8 +15,8 @@ function writes(): string[] {
 }
 
 async function sleepers(limits: Limits<number>, count: number) {
-  const job = process<number>("job", { version: 1, ...limits }, (p) => p.sleep("1 day"));
-  quietWorker({ processes: [job] });
+  const job = workflow<number>("job", { version: 1, ...limits }, (p) => p.sleep("1 day"));
+  quietWorker({ workflows: [job] });
   for (let n = 0; n < count; n++) await cluster.client.start(job, n);
   await cluster.advance("1s");
   return job;
@@ -76,5 +76,5 @@ test.for<[Limits<number>, string]>([
     "twice",
   ],
 ])("%j is refused", ([limits, text]) => {
-  expect(() => process<number>("job", { version: 1, ...limits }, (p) => p.sleep(1))).toThrow(text);
+  expect(() => workflow<number>("job", { version: 1, ...limits }, (p) => p.sleep(1))).toThrow(text);
 });

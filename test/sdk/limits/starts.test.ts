@@ -1,6 +1,6 @@
 /** The moment from which a rate counts a run. */
 import { expect, test } from "vitest";
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -11,11 +11,11 @@ test.for([
   ["announces its step", "1", 1],
 ] as const)("a run that first %s in a write counts only when the step has begun", async ([, version, attempts]) => {
   const events: string[] = [];
-  const job = process("job", { version: 1, rate: "1/s" }, (p) =>
+  const job = workflow("job", { version: 1, rate: "1/s" }, (p) =>
     p.step("call", () => void events.push("begun"), { retry: { attempts } }),
   );
   cluster.onRequest = ({ body }) => void (body?.includes('"Spend"') && events.push("counted"));
-  quietWorker({ processes: [job] });
+  quietWorker({ workflows: [job] });
   const start = { method: "PUT", headers: { "content-type": "application/json" }, body: "{}" };
   await (version ? cluster.client.start(job) : cluster.fetch("http://slct.test/run/job%2F1", start));
   await cluster.advance("1s");

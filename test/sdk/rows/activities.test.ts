@@ -5,15 +5,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { activity, implement, Failure, process, worker, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, implement, Failure, workflow, worker, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 
 /** Runs a process, on a worker without any activity. */
 async function run<T>(code: (p: ProcessContext) => PromiseLike<T>, key = "1") {
-  const definition = process<null, T>(`row-${key}`, { version: 1 }, code);
-  cluster.worker({ processes: [definition] });
+  const definition = workflow<null, T>(`row-${key}`, { version: 1 }, code);
+  cluster.worker({ workflows: [definition] });
   const started = await cluster.client.start(definition, null, { id: key });
   return { id: started.id, result: () => cluster.client.result(started) };
 }

@@ -2,13 +2,13 @@
  * Rows R: services, objects and promises, as their documents have them (test/scenarios/sdk-rows.md).
  */
 import { describe, expect, test } from "vitest";
-import { Failure, object, process, service, type ObjectDefinition, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, object, workflow, service, type ObjectDefinition, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ alwaysReplay: true });
 
 const day = 86_400_000;
-const make = <T>(run: (p: ProcessContext) => PromiseLike<T>) => process<null, T>("row", { version: 1 }, run);
+const make = <T>(run: (p: ProcessContext) => PromiseLike<T>) => workflow<null, T>("row", { version: 1 }, run);
 
 test("R1 ordinary code is durable: conditions, loops, threads, exceptions, over the death of every worker", async () => {
   const ordinary = make(async (p) => {
@@ -30,11 +30,11 @@ test("R1 ordinary code is durable: conditions, loops, threads, exceptions, over 
   const { client } = cluster;
   const started = await client.start(ordinary, null);
   for (let n = 0; n < 5; n++) {
-    const worker = cluster.worker({ processes: [ordinary], lease: "1s" });
+    const worker = cluster.worker({ workflows: [ordinary], lease: "1s" });
     await cluster.advance("1m");
     worker.kill();
   }
-  cluster.worker({ processes: [ordinary] });
+  cluster.worker({ workflows: [ordinary] });
   expect(await cluster.complete(client.result(started))).toBe("0/odd/2/ab");
 });
 
@@ -64,7 +64,7 @@ test("R3 one process instead of a retry loop, a store, a scheduler and a queue",
       },
     },
   );
-  cluster.worker({ processes: reports.processes });
+  cluster.worker({ workflows: reports.workflows });
   const { client } = cluster;
   await client.start(reports.of("sales").make, "sales");
   await client.start(reports.of("sales").make, "returns");
@@ -81,7 +81,7 @@ test("R5 the context has everything that is durable", async () => {
     ...["defer", "info"],
   ];
   const looking = make((p) => Promise.resolve(names.filter((name) => !(name in p))));
-  cluster.worker({ processes: [looking] });
+  cluster.worker({ workflows: [looking] });
   expect(await cluster.client.result(await cluster.client.start(looking, null))).toEqual([]);
 });
 
@@ -103,13 +103,13 @@ describe("messages", () => {
       p.spawn(mail.handlers.put, "to a service");
       return Promise.resolve("gone");
     });
-    const worker = cluster.worker({ processes: [sender] });
+    const worker = cluster.worker({ workflows: [sender] });
     const started = await cluster.client.start(sender, null);
     expect(await cluster.client.result(started)).toBe("gone");
     worker.kill();
     await cluster.client.deleteState(started.id, { force: true });
     // Nobody of them was there when it was sent.
-    cluster.worker({ processes: [...mail.processes, ...inbox.processes] });
+    cluster.worker({ workflows: [...mail.workflows, ...inbox.workflows] });
     await cluster.untilQuiescent();
     expect((await read()).sort()).toEqual(["to a service", "to an object"]);
   });
@@ -119,12 +119,12 @@ describe("messages", () => {
       p.spawn(inbox.of("a").put, "tomorrow", { startAt: p.now() + day });
       return Promise.resolve();
     });
-    const worker = cluster.worker({ processes: [sender, ...inbox.processes] });
+    const worker = cluster.worker({ workflows: [sender, ...inbox.workflows] });
     await cluster.client.start(sender, null);
     await cluster.advance("1h");
     worker.kill();
     await cluster.advance("2 days");
-    cluster.worker({ processes: inbox.processes });
+    cluster.worker({ workflows: inbox.workflows });
     await cluster.untilQuiescent();
     expect(await read()).toEqual(["tomorrow"]);
   });
@@ -137,7 +137,7 @@ describe("messages", () => {
       { up: (p) => p.step("tidy", () => void ran.push(cluster.time.now())) },
     );
     ran = [];
-    cluster.worker({ processes: tidy.processes });
+    cluster.worker({ workflows: tidy.workflows });
     const at = cluster.time.now() + day;
     const started = await cluster.client.start(tidy.handlers.up, null, { startAt: at });
     await cluster.complete(cluster.client.result(started));
@@ -169,7 +169,7 @@ describe("promises", () => {
   );
 
   test("R13 a handler waits until another one tells it", async () => {
-    cluster.worker({ processes: desk.processes });
+    cluster.worker({ workflows: desk.workflows });
     const { client } = cluster;
     const asked = await client.start(desk.of("clerk").ask, null);
     await cluster.untilQuiescent();
@@ -185,13 +185,13 @@ describe("promises", () => {
       return promise;
     });
     for (const settledFirst of [true, false]) {
-      const worker = cluster.worker({ processes: [waiting], lease: "1s" });
+      const worker = cluster.worker({ workflows: [waiting], lease: "1s" });
       const { id } = await cluster.client.start(waiting, null);
       await cluster.untilQuiescent();
       worker.kill();
       const promise = (await cluster.client.vars(id))["id"] as string;
       if (settledFirst) await cluster.client.resolve(promise, "kept");
-      const heir = cluster.worker({ processes: [waiting] });
+      const heir = cluster.worker({ workflows: [waiting] });
       await cluster.untilQuiescent();
       if (!settledFirst) await cluster.client.resolve(promise, "kept");
       expect(await cluster.complete(cluster.client.result(id))).toBe("kept");
@@ -201,12 +201,12 @@ describe("promises", () => {
 
   test("R18 a crash two seconds into a sleep of five leaves three", async () => {
     const sleeping = make(async (p) => (await p.sleep("5s"), p.now()));
-    const worker = cluster.worker({ processes: [sleeping] });
+    const worker = cluster.worker({ workflows: [sleeping] });
     const begin = cluster.time.now();
     const started = await cluster.client.start(sleeping, null);
     await cluster.advance("2s");
     worker.kill();
-    cluster.worker({ processes: [sleeping] });
+    cluster.worker({ workflows: [sleeping] });
     await cluster.advance("2999ms");
     await expect(cluster.client.result(started, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
     await cluster.advance("1ms");
@@ -225,7 +225,7 @@ describe("promises", () => {
           return "late";
       }
     });
-    cluster.worker({ processes: [either] });
+    cluster.worker({ workflows: [either] });
     const { client } = cluster;
     const all = await Promise.all([1, 2, 3].map(() => client.start(either, null)));
     await cluster.untilQuiescent();
@@ -241,8 +241,8 @@ describe("promises", () => {
   });
 
   test("R20 a race of any mix: promise, call, timer, channel, send, child", async () => {
-    const child = process("racer", { version: 1 }, async (p, after: string) => (await p.sleep(after), after));
-    const race = process("race", { version: 1 }, async (p, after: string) => {
+    const child = workflow("racer", { version: 1 }, async (p, after: string) => (await p.sleep(after), after));
+    const race = workflow("race", { version: 1 }, async (p, after: string) => {
       const promise = p.promise();
       p.vars["id"] = promise.id;
       const r = await p.select({
@@ -255,7 +255,7 @@ describe("promises", () => {
       });
       return r.tag;
     });
-    cluster.worker({ processes: [race, child] });
+    cluster.worker({ workflows: [race, child] });
     const { client } = cluster;
     const run = async (act: (id: string) => Promise<unknown>, after = "3 days") => {
       const started = await client.start(race, after);
@@ -281,9 +281,9 @@ test("R23 what is not deterministic, or outside, is done in a step: elsewhere it
     await p.sleep("1s");
     return [first, await p.step("again", () => first)];
   });
-  const careless = process("careless", { version: 1 }, (p) => Promise.resolve(Math.random() + p.now()));
+  const careless = workflow("careless", { version: 1 }, (p) => Promise.resolve(Math.random() + p.now()));
   const warnings: string[] = [];
-  cluster.worker({ processes: [careful, careless], warn: (text) => void warnings.push(text) });
+  cluster.worker({ workflows: [careful, careless], warn: (text) => void warnings.push(text) });
   const [first, again] = await cluster.complete(cluster.client.result(await cluster.client.start(careful, null)));
   expect([drawn.length, first]).toEqual([1, again]);
   const failed = cluster.client.result(await cluster.client.start(careless, null));

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { charge, subscription, unsubscribe } from "../../../examples/subscription.js";
 import { recv } from "../../../sdk/client.js";
-import { Failure, implement, process } from "../../../sdk/sdk.js";
+import { Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -13,12 +13,12 @@ describe("from outside", () => {
   test("P19 a process is scheduled under an ID, with a version, for a time", async () => {
     const ran: string[] = [];
     const make = (version: number) =>
-      process("report", { version }, async (p, what: string) => {
+      workflow("report", { version }, async (p, what: string) => {
         ran.push(await p.step("write", () => `${what} by ${version} at ${p.now() - begin}`));
       });
     const begin = cluster.time.now();
     const startAt = new Date(begin + 60_000);
-    cluster.worker({ processes: [make(1), make(2)] });
+    cluster.worker({ workflows: [make(1), make(2)] });
     const first = await cluster.client.start(make(1), "sales", { id: "monday", startAt });
     const again = await cluster.client.start(make(2), "costs", { id: "monday" });
     const later = await cluster.client.start(make(2), "costs", { id: "tuesday", startAt: begin + 120_000 });
@@ -31,7 +31,7 @@ describe("from outside", () => {
     expect(ran.at(-1)).toBe("costs by 2 at 120000");
   });
 
-  const patient = process("patient", { version: 1 }, async (p, n: number) => {
+  const patient = workflow("patient", { version: 1 }, async (p, n: number) => {
     p.vars["asked"] = n;
     const word = await p.recv<string>(`words-${n}`);
     if (word === "no") throw new Failure("was told no", { code: "refused", details: { n } });
@@ -39,7 +39,7 @@ describe("from outside", () => {
   });
 
   test("P21 a result is awaited by ID: the value, the failure, or that it cannot be told", async () => {
-    cluster.worker({ processes: [patient] });
+    cluster.worker({ workflows: [patient] });
     const [first, second, third] = await Promise.all([1, 2, 3].map((n) => cluster.client.start(patient, n)));
     const value = cluster.client.result(first?.id ?? "");
     const failure = cluster.client.result(second?.id ?? "").then(null, (error: unknown) => error);
@@ -66,13 +66,13 @@ describe("from outside", () => {
 
   test("P23 events are sent to a process, which awaits one and has a handler for others", async () => {
     const seen: string[] = [];
-    const listening = process("listening", { version: 1 }, async (p) => {
+    const listening = workflow("listening", { version: 1 }, async (p) => {
       void p.go(async (p) => {
         for await (const note of p.range<string>("notes")) await p.step("note", () => void seen.push(note));
       });
       return p.recv<string>("stop");
     });
-    cluster.worker({ processes: [listening] });
+    cluster.worker({ workflows: [listening] });
     const started = await cluster.client.start(listening, null);
     for (const note of ["a", "b", "c"]) await cluster.client.send("notes", note, { wait: "1m" });
     await cluster.untilQuiescent();
@@ -86,10 +86,10 @@ describe("from outside", () => {
     const { id } = await cluster.client.start(patient, 1, { id: "1" });
     const statuses = [await status(id)];
     let stop: (() => void) | undefined;
-    const busy = process("busy", { version: 1 }, (p) =>
+    const busy = workflow("busy", { version: 1 }, (p) =>
       p.step("work", () => new Promise<void>((resolve) => (stop = resolve))),
     );
-    cluster.worker({ processes: [patient, busy] });
+    cluster.worker({ workflows: [patient, busy] });
     const { id: running } = await cluster.client.start(busy, null);
     await until(() => stop !== undefined);
     statuses.push(await status(running));
@@ -116,7 +116,7 @@ describe("P22 a subscription", () => {
   const start = async (customer: string, poor: readonly number[]) => {
     const amounts: number[] = [];
     const pay = ({ amount }: { amount: number }) => !poor.includes(amounts.push(amount));
-    cluster.worker({ processes: [subscription], activities: [implement(charge, pay)], cached: 0 });
+    cluster.worker({ workflows: [subscription], activities: [implement(charge, pay)], cached: 0 });
     const started = await cluster.client.start(subscription, { customer, ...terms });
     const vars = () => cluster.client.vars(started.id);
     return { amounts, vars, result: () => cluster.client.result(started, { wait: 0 }) };

@@ -2,7 +2,7 @@
  * Rows of processes and their workers that no other test is about.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { activity, implement, packed, process, worker, type ActivityContext } from "../../../sdk/sdk.js";
+import { activity, implement, packed, workflow, worker, type ActivityContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -15,14 +15,14 @@ describe("P3 a worker and a client", () => {
     };
     const codec = packed("text", library);
     const warnings: string[] = [];
-    const told = process("told", { version: 1 }, (p) => Promise.resolve(p.info.name + String(Math.random() < 2)));
-    cluster.worker({ processes: [told], codec, guard: "warn", warn: (message) => void warnings.push(message) });
+    const told = workflow("told", { version: 1 }, (p) => Promise.resolve(p.info.name + String(Math.random() < 2)));
+    cluster.worker({ workflows: [told], codec, guard: "warn", warn: (message) => void warnings.push(message) });
     const client = cluster.newClient({ codec });
     const { id } = await client.start(told, null);
     expect(await client.result(id)).toBe("toldtrue");
     expect(warnings).toEqual([expect.stringContaining("Math.random()")]);
     await expect(cluster.client.result(id)).rejects.toMatchObject({ code: "bad_answer" });
-    expect(() => worker({ processes: [told] })).toThrow("endpoints");
+    expect(() => worker({ workflows: [told] })).toThrow("endpoints");
   });
 
   test.each([
@@ -30,14 +30,14 @@ describe("P3 a worker and a client", () => {
     ["1h", "30m"],
   ])("a worker that is gone is replaced after its lease of %s", async (lease, half) => {
     let runs = 0;
-    const slow = process("slow", { version: 1 }, (p) =>
+    const slow = workflow("slow", { version: 1 }, (p) =>
       p.step("work", () => (++runs === 1 ? new Promise<never>(() => undefined) : runs)),
     );
-    const holder = cluster.worker({ processes: [slow], lease });
+    const holder = cluster.worker({ workflows: [slow], lease });
     const started = await cluster.client.start(slow, null);
     await until(() => runs === 1);
     holder.kill();
-    cluster.worker({ processes: [slow] });
+    cluster.worker({ workflows: [slow] });
     await cluster.advance(half);
     expect(runs).toBe(1);
     await cluster.advance(half);
@@ -50,13 +50,13 @@ describe("activities and processes", () => {
 
   test("P6 P8 what is costly is done once, however often the process runs again", async () => {
     let runs = 0;
-    const book = process("book", { version: 1 }, async (p, pages: number) => {
+    const book = workflow("book", { version: 1 }, async (p, pages: number) => {
       const rendered = [];
       for (let n = 1; n <= pages; n++) rendered.push(await p.call(render, n));
       await p.sleep("1 day");
       return rendered.join(", ");
     });
-    cluster.worker({ processes: [book], cached: 0, linger: 0 });
+    cluster.worker({ workflows: [book], cached: 0, linger: 0 });
     cluster.worker({ activities: [implement(render, (n) => (runs++, `page ${n}`))] });
     const started = await cluster.client.start(book, 3);
     await cluster.advance("1 day");
@@ -65,7 +65,7 @@ describe("activities and processes", () => {
   });
 
   test("P10 loops, conditions and accumulators are ordinary code", async () => {
-    const sums = process("sums", { version: 1 }, async (p, numbers: readonly number[]) => {
+    const sums = workflow("sums", { version: 1 }, async (p, numbers: readonly number[]) => {
       const sum = { even: 0, odd: 0 };
       for (const n of numbers) {
         if (n % 2 === 0) sum.even += await p.step("even", () => n);
@@ -74,7 +74,7 @@ describe("activities and processes", () => {
       while (sum.odd > 50) sum.odd -= await p.step("less", () => 25);
       return sum;
     });
-    cluster.worker({ processes: [sums], cached: 0, linger: 0 });
+    cluster.worker({ workflows: [sums], cached: 0, linger: 0 });
     expect(await cluster.client.result(await cluster.client.start(sums, [1, 2, 3, 4, 5]))).toEqual({
       even: 6,
       odd: 40,
@@ -83,7 +83,7 @@ describe("activities and processes", () => {
 
   test("P16 P18 one worker has several of both, and no more running than it may", async () => {
     const names = ["a", "b", "c"];
-    const both = names.map((name) => process(name, { version: 1 }, (p, n: number) => p.call(render, n)));
+    const both = names.map((name) => workflow(name, { version: 1 }, (p, n: number) => p.call(render, n)));
     const other = activity<number, string>("print", "page");
     let running = 0;
     let most = 0;
@@ -93,7 +93,7 @@ describe("activities and processes", () => {
       running -= 1;
       return `page ${n}`;
     };
-    cluster.worker({ processes: both, activities: [implement(render, run), implement(other, run)], concurrency: 2 });
+    cluster.worker({ workflows: both, activities: [implement(render, run), implement(other, run)], concurrency: 2 });
     const started = await Promise.all([1, 2, 3, 4].flatMap((n) => both.map((one) => cluster.client.start(one, n))));
     const printed = await cluster.client.start(other, 9);
     // Fewer than there are names: they are polled for in turn.
@@ -141,7 +141,7 @@ describe("activities and processes", () => {
 
   test("P26 code that gives an activity another name or input does not fit its journal, and both sides are named", async () => {
     const told: string[] = [];
-    const first = process("drift", { version: 1 }, async (p) => {
+    const first = workflow("drift", { version: 1 }, async (p) => {
       await p.call(render, 1);
       await p.recv("go");
     });
@@ -152,15 +152,15 @@ describe("activities and processes", () => {
     ] as const;
     for (const [change, called, message] of codes) {
       const id = String(told.length);
-      const before = cluster.worker({ processes: [first], activities: [implement(render, String)] });
+      const before = cluster.worker({ workflows: [first], activities: [implement(render, String)] });
       const started = await cluster.client.start(first, null, { id });
       await cluster.advance("2s");
       before.kill();
-      const changed = process("drift", { version: 1 }, async (p) => {
+      const changed = workflow("drift", { version: 1 }, async (p) => {
         await p.call(called, change(1));
         await p.recv("go");
       });
-      const heir = cluster.worker({ processes: [changed], warn: (text) => void told.push(text) });
+      const heir = cluster.worker({ workflows: [changed], warn: (text) => void told.push(text) });
       await cluster.client.send("go", null, { wait: "1m" });
       await cluster.advance("1m");
       const state = await cluster.client.getState(started.id);
@@ -173,9 +173,9 @@ describe("activities and processes", () => {
 
 test("P17 workers of processes and of activities are apart, and stop on a signal", async () => {
   const render = activity<number, string>("render", "page");
-  const book = process("book", { version: 1 }, (p, n: number) => p.call(render, n));
+  const book = workflow("book", { version: 1 }, (p, n: number) => p.call(render, n));
   const [first, second] = [
-    cluster.worker({ processes: [book], stopOn: ["SIGUSR2"] }),
+    cluster.worker({ workflows: [book], stopOn: ["SIGUSR2"] }),
     cluster.worker({ activities: [implement(render, (n) => `page ${n}`)], stopOn: ["SIGUSR2"] }),
   ];
   expect(await cluster.client.result(await cluster.client.start(book, 1))).toBe("page 1");

@@ -1,12 +1,12 @@
 /** Schedules while workers die. */
 import { expect, test } from "vitest";
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { schedules, scheduler } from "../../../sdk/schedules.js";
 import { explore } from "../../../src/testing/testing.js";
 
 test("a crash at any write starts each run once", async () => {
-  const told = process("told", { version: 1 }, (p) => p.send("runs", p.info.id));
-  await explore([told, ...scheduler.processes], {
+  const told = workflow("told", { version: 1 }, (p) => p.send("runs", p.info.id));
+  await explore([told, ...scheduler.workflows], {
     runs: 0,
     scenario: async ({ client }) => {
       await schedules(client).set("s", told, null, { every: "10m", overlap: "allow" });
@@ -19,12 +19,12 @@ test("a crash at any write starts each run once", async () => {
 });
 
 test("a crash at any write keeps queued runs apart", async () => {
-  const slow = process("slow", { version: 1 }, async (p) => {
+  const slow = workflow("slow", { version: 1 }, async (p) => {
     await p.send("runs", "begins");
     await p.sleep("15m");
     await p.send("runs", "ends");
   });
-  await explore([slow, ...scheduler.processes], {
+  await explore([slow, ...scheduler.workflows], {
     runs: 0,
     scenario: async ({ client }) => {
       await schedules(client).set("s", slow, null, { every: "10m", overlap: "queue" });

@@ -1,6 +1,6 @@
 /** What a schedule promises across deployments, odd ends of runs and concurrent calls. Time begins on 1 January 2030. */
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { Failure, process, type Interceptor, type WorkerOptions } from "../../../sdk/sdk.js";
+import { Failure, workflow, type Interceptor, type WorkerOptions } from "../../../sdk/sdk.js";
 import { schedules, scheduler, type ScheduleOptions } from "../../../sdk/schedules.js";
 import { timesOf, withRanges } from "../../../sdk/library/schedules/timetable.js";
 import { cluster, listOf, useTestCluster } from "../cluster-fixture.js";
@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 
 /** With `hangs` it ignores its cancellation, and ends when it is told how. After a retry it waits again. */
-const job = process("job", { version: 1 }, async (p, kind: string) => {
+const job = workflow("job", { version: 1 }, async (p, kind: string) => {
   if (kind !== "hangs") return kind;
   const how = await p.scope((p) => p.recv<string>(`end ${p.info.id}`), { cancel: "ignore" });
   if (how !== "fail") return how;
@@ -25,7 +25,7 @@ const job = process("job", { version: 1 }, async (p, kind: string) => {
 function work(options: Partial<WorkerOptions> = {}) {
   const keep = (...parts: unknown[]) => void lines.push(JSON.stringify(parts));
   const logger = { debug: keep, info: keep, warn: keep, error: keep };
-  return cluster.worker({ processes: [job, ...scheduler.processes], logger, cached: 0, ...options });
+  return cluster.worker({ workflows: [job, ...scheduler.workflows], logger, cached: 0, ...options });
 }
 const plans = () => schedules(cluster.client);
 const set = (input: string, options: ScheduleOptions) => cluster.complete(plans().set("s", job, input, options));
@@ -239,7 +239,7 @@ test("runs have the labels and headers of their schedule, also queued and trigge
 
 test("with wait: false, set needs no worker, and takes effect when one starts", async () => {
   await plans().set("s", job, "ends", { every: "1h", wait: false });
-  cluster.worker({ processes: scheduler.processes });
+  cluster.worker({ workflows: scheduler.workflows });
   await cluster.untilQuiescent();
   expect(await view()).toMatchObject({ every: "1h" });
 });

@@ -1,17 +1,17 @@
 /** Schedules in virtual time, which begins on 1 January 2030. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { scheduledAt, schedules, scheduler, type Schedules, type Timetable } from "../../../sdk/schedules.js";
 import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 let begun: string[] = [];
-const report = process("report", { version: 1 }, async (p, takes: string) => {
+const report = workflow("report", { version: 1 }, async (p, takes: string) => {
   await p.step("begin", () => void begun.push(new Date(p.now()).toISOString().slice(5, 16)));
   await p.sleep(takes);
   return takes;
 });
 
-const workflows = [report, ...scheduler.processes];
+const workflows = [report, ...scheduler.workflows];
 let cluster: TestCluster;
 let plans: Schedules;
 beforeEach(() => {
@@ -35,7 +35,7 @@ test.for([
   // There is no 2:30 on 31 March in Berlin.
   [{ cron: "30 2 30,31 3 *", timeZone: "Europe/Berlin" }, "90 days", "03-30T01:30 03-31T01:00"],
 ] as const)("%j", async ([times, time, expected]) => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await set("0s", times);
   await cluster.advance(time);
   expect(news()).toBe(expected);
@@ -47,7 +47,7 @@ test.for([
   ["queue", "01-01T01:00 01-01T03:30"],
   ["cancel", "01-01T01:00 01-01T02:00 01-01T03:00 01-01T04:00"],
 ] as const)("a run takes 2.5 hours: %s", async ([overlap, expected]) => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await set("150 min", { cron: "0 * * * *", overlap });
   await cluster.advance("245 min");
   expect(news()).toBe(expected);
@@ -58,17 +58,17 @@ test.for([
   ["all", "01-01T05:30 01-01T05:30 01-01T05:30 01-01T05:30 01-01T05:30 01-01T06:00"],
   ["none", "01-01T06:00"],
 ] as const)("no worker for 5.5 hours: %s", async ([missed, expected]) => {
-  const first = cluster.worker({ processes: workflows });
+  const first = cluster.worker({ workflows });
   await set("0s", { cron: "0 * * * *", missed, overlap: "allow" });
   first.kill();
   await cluster.advance("330 min");
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await cluster.advance("40 min");
   expect(news()).toBe(expected);
 });
 
 test("pause, resume, trigger, change, list and remove", async () => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   const list = async () => {
     const all = [];
     for await (const one of plans.list()) all.push(one);
@@ -104,7 +104,7 @@ test.for([{}, { cron: "x" }, { cron: "0 0 30 2 *" }, { every: "1ms" }, { cron: "
 );
 
 test("a run that was deleted does not hold up the next ones, and each trigger starts one", async () => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await set("1 day", { every: "1h" });
   const first = (await plans.trigger("s")) ?? "";
   await cluster.untilQuiescent();
@@ -119,21 +119,21 @@ test("wrong rules and names that are too long for their runs are refused", async
 });
 
 test("a run knows its time, even if it begins late", async () => {
-  const stamp = process("stamp", { version: 1 }, (p) => Promise.resolve(scheduledAt(p) ?? "none"));
+  const stamp = workflow("stamp", { version: 1 }, (p) => Promise.resolve(scheduledAt(p) ?? "none"));
   const resultOf = (id = "") => cluster.complete(cluster.client.result(id));
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await cluster.complete(plans.set("s", stamp, null, { every: "1h" }));
   await cluster.advance("90 min");
-  cluster.worker({ processes: [stamp] });
+  cluster.worker({ workflows: [stamp] });
   expect(await resultOf("stamp/s-2030-01-01T01:00:00.000Z")).toBe(Date.parse("2030-01-01T01:00Z"));
   expect(await resultOf(await cluster.complete(plans.trigger("s")))).toBeCloseTo(Date.parse("2030-01-01T01:30Z"), -4);
   expect(await resultOf((await cluster.client.start(stamp, null)).id)).toBe("none");
 });
 
 test("a fork keeps the time of its original, unless its own key has one", async () => {
-  const stamp = process("stamp", { version: 1 }, (p) => p.step("book", () => scheduledAt(p)));
+  const stamp = workflow("stamp", { version: 1 }, (p) => p.step("book", () => scheduledAt(p)));
   const { client } = cluster;
-  cluster.worker({ processes: [stamp] });
+  cluster.worker({ workflows: [stamp] });
   const first = await client.start(stamp, null, { id: "s-2030-01-01T01:00:00.000Z" });
   await client.result(first);
   const fork = await client.fork(first, { from: "book" });
@@ -146,7 +146,7 @@ test("a fork keeps the time of its original, unless its own key has one", async 
 });
 
 test("a completed run counts again after a reset", async () => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await set("50 min", { cron: "0 * * * *" });
   await cluster.advance("175 min");
   await cluster.client.reset("report/s-2030-01-01T01:00:00.000Z", "start");
@@ -158,7 +158,7 @@ test.for([
   ["skip", "01-01T14:55 01-01T16:00"],
   ["queue", "01-01T14:55 01-01T15:45"],
 ] as const)("a run that the schedule has forgotten counts again after a reset: %s", async ([overlap, expected]) => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await set("50 min", { cron: "0 * * * *", overlap });
   await cluster.advance("895 min");
   news();
@@ -168,7 +168,7 @@ test.for([
 });
 
 test("a run that the schedule has not started does not count, although its key fits", async () => {
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await cluster.client.start(report, "5h", { id: "s-2029-01-01T01:00:00.000Z" });
   await set("50 min", { cron: "0 * * * *" });
   await cluster.advance("70 min");
@@ -176,8 +176,8 @@ test("a run that the schedule has not started does not count, although its key f
 });
 
 test("a trigger with a time starts the missing run of that time, once", async () => {
-  const nightly = process("nightly", { version: 1 }, (p) => Promise.resolve(scheduledAt(p)));
-  cluster.worker({ processes: [nightly, ...scheduler.processes], warn: () => undefined });
+  const nightly = workflow("nightly", { version: 1 }, (p) => Promise.resolve(scheduledAt(p)));
+  cluster.worker({ workflows: [nightly, ...scheduler.workflows], warn: () => undefined });
   await cluster.complete(plans.set("s", nightly, null, { cron: "0 2 * * *" }));
   await cluster.advance("1 day");
   await cluster.complete(plans.pause("s"));

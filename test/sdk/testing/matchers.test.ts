@@ -2,7 +2,7 @@
  * Matchers for states, as a user of vitest has them.
  */
 import { expect, test } from "vitest";
-import { Failure, process } from "../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
 import { matchers, type ProcessMatchers } from "../../../src/testing/testing.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
@@ -14,7 +14,7 @@ declare module "vitest" {
 
 useTestCluster();
 
-const order = process("order", { version: 1 }, async (p, total: number) => {
+const order = workflow("order", { version: 1 }, async (p, total: number) => {
   const r = await p.select({ paid: p.recv<number>("paid"), offer: p.send("offers", total), late: p.after("1 day") });
   if (r.tag === "late") throw new Failure("too late", { code: "late" });
   return { total, by: r.tag };
@@ -22,7 +22,7 @@ const order = process("order", { version: 1 }, async (p, total: number) => {
 const state = () => cluster.client.getState("order/1");
 
 test("what a process waits for, and how it ends", async () => {
-  cluster.worker({ processes: [order] });
+  cluster.worker({ workflows: [order] });
   await cluster.client.start(order, 30, { id: "1" });
   await cluster.untilQuiescent();
   await expect(state()).toBeBlockedOn({ recv: "paid", send: "offers", time: cluster.time.now() + 86_400_000 });
@@ -39,7 +39,7 @@ test("what a process waits for, and how it ends", async () => {
 });
 
 test("its failure, and its pause", async () => {
-  cluster.worker({ processes: [order], warn: () => undefined });
+  cluster.worker({ workflows: [order], warn: () => undefined });
   await cluster.client.start(order, 30, { id: "1" });
   await cluster.advance("1 day");
   await expect(state()).toHaveFailed("late");

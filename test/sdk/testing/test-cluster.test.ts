@@ -3,17 +3,17 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 
-const greet = process("greet", { version: 1 }, async (p, name: string) => {
+const greet = workflow("greet", { version: 1 }, async (p, name: string) => {
   await p.sleep("3 days");
   return `Hello ${name}`;
 });
 
 test("time passes when the test says so", async () => {
   const cluster = createTestCluster();
-  cluster.worker({ processes: [greet] });
+  cluster.worker({ workflows: [greet] });
   const started = await cluster.client.start(greet, "you");
   await expect(cluster.client.result(started, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
   await cluster.advance("3 days");
@@ -41,11 +41,11 @@ test.each(["drop", "lose"] as const)("a client whose requests all %s gives up", 
 
 test("a worker that is killed takes nothing with it", async () => {
   const cluster = createTestCluster();
-  const first = cluster.worker({ processes: [greet] });
+  const first = cluster.worker({ workflows: [greet] });
   const started = await cluster.client.start(greet, "you");
   await cluster.untilQuiescent();
   first.kill();
-  cluster.worker({ processes: [greet] });
+  cluster.worker({ workflows: [greet] });
   await cluster.advance("4 days");
   expect(await cluster.client.result(started)).toBe("Hello you");
   await cluster.close();
@@ -53,7 +53,7 @@ test("a worker that is killed takes nothing with it", async () => {
 
 test("time moves on by itself until something is complete, and what waits for nothing is told", async () => {
   const cluster = createTestCluster({ alwaysReplay: true });
-  cluster.worker({ processes: [greet] });
+  cluster.worker({ workflows: [greet] });
   const { client } = cluster;
   const begin = cluster.time.now();
   const greeting = (async () => {
@@ -63,8 +63,8 @@ test("time moves on by itself until something is complete, and what waits for no
     return client.result(started);
   })();
   expect(await cluster.complete(greeting)).toBe("Hello you");
-  const waiting = process("waiting", { version: 1 }, (p) => p.select({ word: p.recv("word"), go: p.send("go", 1) }));
-  cluster.worker({ processes: [waiting] });
+  const waiting = workflow("waiting", { version: 1 }, (p) => p.select({ word: p.recv("word"), go: p.send("go", 1) }));
+  cluster.worker({ workflows: [waiting] });
   const { id } = await client.start(waiting, null, { id: "1" });
   await expect(cluster.complete(client.result(id))).rejects.toThrow(
     "nothing more happens within 365 days: waiting/1 is waiting on recv word | send go",
@@ -81,7 +81,7 @@ test("W41 it works in a test that has faked the timers of the machine", async ()
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const cluster = createTestCluster();
-  cluster.worker({ processes: [greet] });
+  cluster.worker({ workflows: [greet] });
   const started = await cluster.client.start(greet, "you");
   await cluster.advance("3 days");
   expect(await cluster.client.result(started)).toBe("Hello you");
@@ -109,7 +109,7 @@ test.each([new SlowCodec(), [new SlowCodec()]].map((codec) => ({ codec })))(
   async ({ codec }) => {
     const cluster = createTestCluster();
     onTestFinished(() => cluster.close());
-    cluster.worker({ processes: [greet], codec });
+    cluster.worker({ workflows: [greet], codec });
     cluster.time.every(86_400_000, () => undefined);
     const client = cluster.newClient({ codec });
     const begin = cluster.time.now();
@@ -124,7 +124,7 @@ test("advance lets a start arrive first that is still being encoded", async () =
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
   const codec = new SlowCodec();
-  cluster.worker({ processes: [greet], codec });
+  cluster.worker({ workflows: [greet], codec });
   const client = cluster.newClient({ codec });
   const starting = client.start(greet, "you");
   await cluster.advance("3 days");
@@ -134,7 +134,7 @@ test("advance lets a start arrive first that is still being encoded", async () =
 test.each(["at once", "while its run sleeps", "after its run has ended"])("a worker stops %s", async (when) => {
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
-  const worker = cluster.worker({ processes: [greet] });
+  const worker = cluster.worker({ workflows: [greet] });
   await cluster.client.start(greet, "you");
   if (when !== "at once") await cluster.advance(when === "while its run sleeps" ? 0 : "3 days");
   const before = cluster.time.now();

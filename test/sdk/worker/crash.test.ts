@@ -3,7 +3,7 @@
  * anybody who deduplicates.
  */
 import { describe, expect, test } from "vitest";
-import { process, type ProcessContext } from "../../../sdk/sdk.js";
+import { workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../src/testing/testing.js";
 
 /** Requests of a worker until everything below has ended; the test says if there are more. */
@@ -22,13 +22,13 @@ class Bank {
   }
 }
 
-const child = process("crash-child", { version: 1 }, async (p, n: number) => {
+const child = workflow("crash-child", { version: 1 }, async (p, n: number) => {
   await p.sleep("1s");
   return n + 1;
 });
 
 function order(bank: Bank) {
-  return process("crash-order", { version: 1 }, async (p: ProcessContext) => {
+  return workflow("crash-order", { version: 1 }, async (p: ProcessContext) => {
     const booked = await p.step("first", ({ idempotencyKey }) => bank.book(idempotencyKey, "first"));
     const grown = await p.call(child, 1);
     const words = await p.loop<string[], string[]>([], async (seen, p) => {
@@ -54,7 +54,7 @@ async function run(dieAt: number, fault: Fault): Promise<{ requests: number; out
     queueMicrotask(() => victims[0]?.kill());
     return fault;
   };
-  victims.push(cluster.worker({ processes: [order(bank), child], cached: 0, lease }));
+  victims.push(cluster.worker({ workflows: [order(bank), child], cached: 0, lease }));
   const outcome = await drive(cluster, bank, () => requests > dieAt);
   await cluster.close();
   return { requests, outcome, bank };
@@ -69,7 +69,7 @@ async function drive(cluster: TestCluster, bank: Bank, isDead: () => boolean) {
   for (let n = 0; n < 3; n++) {
     if (isDead() && !hasHeir) {
       hasHeir = true;
-      cluster.worker({ processes: [order(bank), child], cached: 0, lease });
+      cluster.worker({ workflows: [order(bank), child], cached: 0, lease });
     }
     await cluster.advance("10s");
   }
@@ -96,7 +96,7 @@ test("a step that kills its worker each time is not tried for ever", async () =>
   const cluster = createTestCluster({ attemptsMax: 3 });
   let victim: TestWorker | undefined;
   let kills = 0;
-  const poison = process("poison", { version: 1 }, (p) =>
+  const poison = workflow("poison", { version: 1 }, (p) =>
     p.step("fall over", () => {
       kills += 1;
       victim?.kill();
@@ -105,7 +105,7 @@ test("a step that kills its worker each time is not tried for ever", async () =>
   );
   const { id } = await cluster.client.start(poison, null);
   for (let n = 0; n < 4; n++) {
-    victim = cluster.worker({ processes: [poison] });
+    victim = cluster.worker({ workflows: [poison] });
     await cluster.advance("1m");
   }
   expect(kills).toBe(3);

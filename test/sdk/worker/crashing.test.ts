@@ -1,25 +1,25 @@
 /** A process that ends its worker each time it runs, beside others. */
 import { expect, test } from "vitest";
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 test("W37 a process that crashes its worker is paused, and those beside it get their results", async () => {
-  const work = process<null, number>("work", { version: 1 }, async (p) => {
+  const work = workflow<null, number>("work", { version: 1 }, async (p) => {
     await p.step("slow", async () => {
       for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
     });
     return p.info.attempt;
   });
-  const crash = process<null, void>("crash", { version: 1 }, (p) =>
+  const crash = workflow<null, void>("crash", { version: 1 }, (p) =>
     p.step("crash", () => {
       worker.kill();
       worker = begin();
       return new Promise<void>(() => undefined);
     }),
   );
-  const begin = () => cluster.worker({ processes: [work, crash] });
+  const begin = () => cluster.worker({ workflows: [work, crash] });
   const { client } = cluster;
   const calm = await Promise.all(Array.from({ length: 30 }, () => client.start(work, null)));
   const culprit = await client.start(crash, null);

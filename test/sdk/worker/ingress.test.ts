@@ -78,7 +78,7 @@ useTestCluster({ namespace: undefined });
 let handler: Handler;
 beforeEach(() => {
   sent = [];
-  cluster.worker({ processes: [...mail.processes, ...account.processes] });
+  cluster.worker({ workflows: [...mail.workflows, ...account.workflows] });
   handler = ingress({ services: [mail], objects: [account], client: cluster.client, clock: cluster.time });
 });
 

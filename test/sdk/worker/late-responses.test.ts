@@ -1,7 +1,7 @@
 /** Requests and answers of a worker that come late, when it has given up the state already. */
 import { expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { process, worker } from "../../../sdk/sdk.js";
+import { workflow, worker } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -9,24 +9,24 @@ useTestCluster({ namespace: undefined });
 const inVirtualTime = (ms: number) => new Promise<void>((resolve) => void cluster.time.after(ms, resolve));
 
 test("a worker with old code gives a process back each time that it gets it", async () => {
-  const order = (version: number) => process("order", { version }, (p) => p.step("attempt", () => p.info.attempt));
+  const order = (version: number) => workflow("order", { version }, (p) => p.step("attempt", () => p.info.attempt));
   const fetch: typeof cluster.fetch = async (url, init) => {
     const response = await cluster.fetch(url, init);
     if (init.method === "DELETE") await inVirtualTime(500);
     return response;
   };
   const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
-  const old = worker({ processes: [order(1)], client, clock: cluster.time, warn: () => undefined });
+  const old = worker({ workflows: [order(1)], client, clock: cluster.time, warn: () => undefined });
   const started = await cluster.client.start(order(2), null);
   await cluster.untilQuiescent();
-  cluster.worker({ processes: [order(2)] });
+  cluster.worker({ workflows: [order(2)] });
   // It would be a later attempt if a lock had run out.
   expect(await cluster.complete(cluster.client.result(started))).toBe(1);
   await cluster.complete(old.stop());
 });
 
 test.each([0, 500])("heartbeats that take %i ms do not lock the state again after its put-back", async (lateMs) => {
-  const copy = process("copy", { version: 1 }, async (p) => {
+  const copy = workflow("copy", { version: 1 }, async (p) => {
     await p.step("rows", (step) => [1, 2].forEach((row) => step.heartbeat(row)));
     await p.sleep("1m");
   });
@@ -35,7 +35,7 @@ test.each([0, 500])("heartbeats that take %i ms do not lock the state again afte
     return cluster.fetch(url, init);
   };
   const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
-  const running = worker({ processes: [copy], client, clock: cluster.time });
+  const running = worker({ workflows: [copy], client, clock: cluster.time });
   await cluster.complete(cluster.client.result(await cluster.client.start(copy, null)));
   const events = await cluster.client.listEvents({ prefix: "copy/" });
   expect(events.map(({ Type }) => Type)).not.toContain("state.released");

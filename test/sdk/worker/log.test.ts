@@ -9,7 +9,7 @@ import {
   activity,
   Failure,
   implement,
-  process,
+  workflow,
   type Logger,
   type ProcessContext,
   type StepContext,
@@ -90,20 +90,20 @@ describe("p.log", () => {
 
   test("can be added to a running process, and its logger may read the clock", async () => {
     const version = (log: (p: ProcessContext, text: string) => void) =>
-      process("changed", { version: 1 }, async (p) => {
+      workflow("changed", { version: 1 }, async (p) => {
         log(p, "one");
         await p.sleep("1m");
         log(p, "two");
         return p.random();
       });
     const before = version(() => undefined);
-    const first = cluster.worker({ processes: [before] });
+    const first = cluster.worker({ workflows: [before] });
     const started = await cluster.client.start(before, null);
     await cluster.untilQuiescent();
     first.kill();
     const { logger, texts } = collect();
     const timed: Logger = { ...logger, info: (text) => logger.info(`${String(text)} ${Date.now() > 0}`) };
-    cluster.worker({ processes: [version((p, text) => p.log.info(text))], logger: timed });
+    cluster.worker({ workflows: [version((p, text) => p.log.info(text))], logger: timed });
     expect(await cluster.complete(cluster.client.result(started))).toBeGreaterThan(0);
     expect(texts()).toEqual(["two true"]);
   });
@@ -128,8 +128,8 @@ describe("p.log", () => {
       throw new Error("disk full");
     };
     const logger = { debug: broken, info: broken, warn: broken, error: broken };
-    const other = process("other", { version: 1 }, (p) => Promise.resolve(p.log.info("x")));
-    cluster.worker({ processes: [other], logger });
+    const other = workflow("other", { version: 1 }, (p) => Promise.resolve(p.log.info("x")));
+    cluster.worker({ workflows: [other], logger });
     expect(await cluster.client.result(await cluster.client.start(other, null))).toBeUndefined();
   });
 });
@@ -180,8 +180,8 @@ describe("a line for each failure", () => {
         begun += 1;
         signal.addEventListener("abort", () => (aborts++, reject(new Error("aborted"))));
       });
-    const waits = process("waits", { version: 1 }, (p) => p.step("wait", wait));
-    cluster.worker({ processes: [waits], logger, newsAfter: 0 });
+    const waits = workflow("waits", { version: 1 }, (p) => p.step("wait", wait));
+    cluster.worker({ workflows: [waits], logger, newsAfter: 0 });
     const started = await cluster.client.start(waits, null);
     await until(() => begun === 1);
     await cluster.client.cancel(started.id);
@@ -192,8 +192,8 @@ describe("a line for each failure", () => {
 
   test("does not flood: it says how many there were", async () => {
     const { logger, texts } = collect();
-    const many = process("many", { version: 1 }, () => Promise.reject(new Failure("sold out")));
-    cluster.worker({ processes: [many], logger });
+    const many = workflow("many", { version: 1 }, () => Promise.reject(new Failure("sold out")));
+    cluster.worker({ workflows: [many], logger });
     for (let n = 0; n < 50; n++) await cluster.client.start(many, null, { id: `${n}` });
     await cluster.advance("2m");
     expect(texts().length).toBe(11);

@@ -3,12 +3,12 @@
  */
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
-import { Failure, process } from "../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-const order = process("order", { version: 1 }, async (p, total: number) => {
+const order = workflow("order", { version: 1 }, async (p, total: number) => {
   await p.step("charge", ({ attempt }) => {
     if (attempt === 1) throw new Error("busy");
   });
@@ -24,7 +24,7 @@ async function read(register: Registry, ...names: readonly string[]): Promise<st
 
 test("count what becomes of processes and steps, for all workers of a register", async () => {
   const register = new Registry();
-  const options = { processes: [order], metrics: register, warn: () => undefined, linger: 0 };
+  const options = { workflows: [order], metrics: register, warn: () => undefined, linger: 0 };
   const first = cluster.worker({ ...options, concurrency: 5 });
   cluster.worker(options);
   for (const total of [3, 0, -1]) await cluster.client.start(order, total, { id: `${total}` });
@@ -52,10 +52,10 @@ test("count what becomes of processes and steps, for all workers of a register",
 
 test("have at most a thousand combinations of labels, and also the OpenMetrics format", async () => {
   const register = new Registry();
-  const naming = process("naming", { version: 1 }, async (p) => {
+  const naming = workflow("naming", { version: 1 }, async (p) => {
     await Promise.all(Array.from({ length: 1100 }, (_, n) => p.step(`mail ${n}`, () => n)));
   });
-  cluster.worker({ processes: [naming], metrics: register });
+  cluster.worker({ workflows: [naming], metrics: register });
 
   await cluster.client.result(await cluster.client.start(naming, null));
   const steps = await read(register, "slct_worker_step_seconds_count");

@@ -6,7 +6,7 @@ import { newData } from "../../../sdk/values/start.js";
 import { Registry } from "../../../sdk/worker/registry.js";
 import {
   object,
-  process,
+  workflow,
   replay,
   type Codec,
   type LoopContext,
@@ -22,15 +22,15 @@ type Body = (n: number, p: LoopContext) => Promise<number | LoopDone<number>>;
 
 /** A cart in a loop of the main function, in a thread, and in a loop within a loop. */
 const places = {
-  "a loop": (version: number, body: Body) => process<null, number>("cart", options(version), (p) => p.loop(0, body)),
+  "a loop": (version: number, body: Body) => workflow<null, number>("cart", options(version), (p) => p.loop(0, body)),
   "a thread": (version: number, body: Body) =>
-    process<null, number>("cart", options(version), async (p) => {
+    workflow<null, number>("cart", options(version), async (p) => {
       const thread = p.go((p) => p.loop(0, body));
       await p.recv("go on");
       return thread;
     }),
   "a loop within a loop": (version: number, body: Body) =>
-    process<null, number>("cart", options(version), (p) =>
+    workflow<null, number>("cart", options(version), (p) =>
       p.loop(0, async (_, p) => {
         await p.step("once", () => 1);
         return p.done(await p.loop(0, body));
@@ -50,14 +50,14 @@ const addOrCheckOut: Body = async (n, p) => {
 
 test.each(Object.entries(places))("W4 %s that waits takes new code, and loses no event", async (_, cart) => {
   await cluster.client.makeChannel("go on", 1);
-  const old = cluster.worker({ processes: [cart(1, add)] });
+  const old = cluster.worker({ workflows: [cart(1, add)] });
   const started = await cluster.client.start(cart(1, add), null);
   await cluster.client.send("add", 1, { wait: "1s" });
   await cluster.advance("5s");
   await old.stop();
   await cluster.client.send("add", 10, { wait: "1s" });
   await cluster.client.send("go on", null);
-  cluster.worker({ processes: [cart(2, addOrCheckOut)] });
+  cluster.worker({ workflows: [cart(2, addOrCheckOut)] });
   await cluster.client.send("add", 100, { wait: "1s" });
   await cluster.client.send("checkout", null, { wait: "1s" });
   expect(await cluster.client.result(started)).toBe(111);
@@ -65,7 +65,7 @@ test.each(Object.entries(places))("W4 %s that waits takes new code, and loses no
 
 test("a replay shows whether waiting processes take new code, and where they wait then", async () => {
   const cart = places["a loop"];
-  cluster.worker({ processes: [cart(1, add)] });
+  cluster.worker({ workflows: [cart(1, add)] });
   const started = await cluster.client.start(cart(1, add), null);
   await cluster.untilQuiescent();
   const { mismatch, trace } = await replay(cart(2, addOrCheckOut), await cluster.client.getState(started.id));
@@ -88,7 +88,7 @@ test.each([
 describe("an event of the old code", () => {
   test("waits until the new code asks for it, also if the first new worker dies", async () => {
     const cart = places["a loop"];
-    const old = cluster.worker({ processes: [cart(1, add)] });
+    const old = cluster.worker({ workflows: [cart(1, add)] });
     const started = await cluster.client.start(cart(1, add), null);
     await cluster.untilQuiescent();
     old.kill();
@@ -103,16 +103,16 @@ describe("an event of the old code", () => {
       await p.sleep("1h");
       return p.done(first + (await p.recv<number>("add")));
     };
-    const next = cluster.worker({ processes: [cart(2, slow)] });
+    const next = cluster.worker({ workflows: [cart(2, slow)] });
     await until(() => attempts === 1);
-    cluster.worker({ processes: [cart(2, slow)] });
+    cluster.worker({ workflows: [cart(2, slow)] });
     await cluster.advance("2h");
     expect(await cluster.client.result(started)).toBe(11);
   });
 
   test("is taken once if it comes while the process moves", async () => {
     const cart = places["a thread"];
-    const old = cluster.worker({ processes: [cart(1, add)] });
+    const old = cluster.worker({ workflows: [cart(1, add)] });
     const started = await cluster.client.start(cart(1, add), null);
     await cluster.untilQuiescent();
     old.kill();
@@ -127,7 +127,7 @@ describe("an event of the old code", () => {
       },
       decode: (bytes) => new TextDecoder().decode(bytes),
     };
-    cluster.worker({ processes: [cart(2, addOrCheckOut)], codec });
+    cluster.worker({ workflows: [cart(2, addOrCheckOut)], codec });
     await cluster.untilQuiescent();
     await cluster.client.send("add", 100, { wait: "1s" });
     await cluster.client.send("checkout", null, { wait: "1s" });
@@ -147,13 +147,13 @@ describe("an event of the old code", () => {
       return p.done(r.tag === "renew" ? n + 1 : -1);
     };
     const cart = places["a thread"];
-    const old = cluster.worker({ processes: [cart(1, renew)] });
+    const old = cluster.worker({ workflows: [cart(1, renew)] });
     const started = await cluster.client.start(cart(1, renew), null);
     await cluster.untilQuiescent();
     old.kill();
     await cluster.advance(`${daysBefore} days`);
     await cluster.client.send("go on", null);
-    cluster.worker({ processes: [cart(2, renewOrEnd)] });
+    cluster.worker({ workflows: [cart(2, renewOrEnd)] });
     await cluster.advance(`${daysAfter} days`);
     expect((await cluster.client.getState(started.id)).Status).toBe("done");
     expect(await cluster.client.result(started)).toBe(1);
@@ -182,14 +182,14 @@ describe("W3 an object", () => {
     cluster.client.result(await cluster.client.start(ref, input));
 
   test.each([
-    ["the new worker alone", [v2.processes]],
-    ["one worker with both versions", [[...v1.processes, ...v2.processes]]],
-    ["an old and a new worker", [v1.processes, v2.processes]],
+    ["the new worker alone", [v2.workflows]],
+    ["one worker with both versions", [[...v1.workflows, ...v2.workflows]]],
+    ["an old and a new worker", [v1.workflows, v2.workflows]],
   ])("takes new code and keeps its state, with %s", async (_, workers) => {
-    const old = cluster.worker({ processes: v1.processes });
+    const old = cluster.worker({ workflows: v1.workflows });
     expect(await call(v1.of("alice").add, 5)).toBe(5);
     await old.stop();
-    for (const workflows of workers) cluster.worker({ processes: workflows, warn: () => undefined });
+    for (const workflows of workers) cluster.worker({ workflows, warn: () => undefined });
     expect(await call(v2.of("alice").clear, null)).toBe(0);
     expect(await call(v2.of("alice").add, 2)).toBe(200);
     // A client that has not been deployed yet.
@@ -197,10 +197,10 @@ describe("W3 an object", () => {
   });
 
   test("ends a message with the code that began it, while a worker has it", async () => {
-    cluster.worker({ processes: v1.processes, warn: () => undefined });
+    cluster.worker({ workflows: v1.workflows, warn: () => undefined });
     const begun = await cluster.client.start(v1.of("alice").slow, null);
     await cluster.untilQuiescent();
-    cluster.worker({ processes: v2.processes, warn: () => undefined });
+    cluster.worker({ workflows: v2.workflows, warn: () => undefined });
     const next = await cluster.client.start(v2.of("alice").clear, null);
     await cluster.advance("2h");
     expect(await Promise.all([begun, next].map((one) => cluster.client.result(one)))).toEqual([1, 0]);

@@ -1,7 +1,7 @@
 /** Stores take effect once, though the service remembers no answer for them. */
 import { expect, test } from "vitest";
 import type { Fetch } from "../../../sdk/client.js";
-import { process, worker } from "../../../sdk/sdk.js";
+import { workflow, worker } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -11,7 +11,7 @@ const steps = 6;
 /** Runs steps that each publish a value. A signal comes during the third. @returns the stores that had a Request-Id */
 async function play(send: Fetch): Promise<string[]> {
   const [done, remembered]: [number[], string[]] = [[], []];
-  const job = process<null, unknown>("job", { version: 1 }, async (p) => {
+  const job = workflow<null, unknown>("job", { version: 1 }, async (p) => {
     const signal = p.go((p) => p.select({ go: p.inbox("go") }));
     for (let n = 0; n < steps; n++)
       await p.step("work", async (s) => {
@@ -29,7 +29,7 @@ async function play(send: Fetch): Promise<string[]> {
   };
   const warnings: string[] = [];
   const client = cluster.newClient({ fetch });
-  const running = worker({ processes: [job], client, clock: cluster.time, warn: (text) => warnings.push(text) });
+  const running = worker({ workflows: [job], client, clock: cluster.time, warn: (text) => warnings.push(text) });
   expect(await cluster.client.result(await cluster.client.start(job, null, { id: "1" }))).toBe("told");
   await running.stop();
   const published = [];

@@ -2,7 +2,7 @@
  * Processes that grow large: said early and once, refused with the name of what is large.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -15,9 +15,9 @@ const warn = (message: string) => void warnings.push(message);
 const kib = 1024;
 
 function start<T>(run: (p: ProcessContext) => Promise<T>, codec?: ReturnType<typeof encrypted>) {
-  const definition = process<null, T>("large", { version: 1 }, run);
+  const definition = workflow<null, T>("large", { version: 1 }, run);
   const options = codec === undefined ? {} : { codec };
-  cluster.worker({ processes: [definition], cached: 0, warn, ...options });
+  cluster.worker({ workflows: [definition], cached: 0, warn, ...options });
   return cluster.newClient(options).start(definition, null, { id: "1" });
 }
 
@@ -38,7 +38,7 @@ describe("what a process puts back", () => {
 
   test("by the carry of a loop, what it sends, its vars, children and result too", async () => {
     const large = "x".repeat(600 * kib);
-    const child = process("child", { version: 1 }, (_, text: string) => Promise.resolve(text.length));
+    const child = workflow("child", { version: 1 }, (_, text: string) => Promise.resolve(text.length));
     const runs: [string, (p: ProcessContext) => PromiseLike<unknown>][] = [
       ["the carry of loop 1", (p) => p.loop("", async (_, p) => (await p.recv("go"), large))],
       ["what 1 sends", (p) => p.send("out", large)],
@@ -47,8 +47,8 @@ describe("what a process puts back", () => {
       ["its result", () => Promise.resolve(large)],
     ];
     for (const [n, [, run]] of runs.entries()) {
-      const definition = process(`large${n}`, { version: 1 }, run);
-      cluster.worker({ processes: [definition], warn });
+      const definition = workflow(`large${n}`, { version: 1 }, run);
+      cluster.worker({ workflows: [definition], warn });
       await cluster.client.start(definition, null, { id: "1" });
       if (n === 0) await cluster.client.send("go", 1, { wait: "1s" });
       await cluster.untilQuiescent();

@@ -1,6 +1,6 @@
 /** A run that continues within `linger` stays in the memory of its worker. */
 import { expect, test } from "vitest";
-import { activity, implement, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, implement, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ clusterVersion: 3 });
@@ -14,12 +14,12 @@ test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   ["activities", (p) => p.call(ping)],
 ])("%s cause no replay, although other workers poll", async ([kind, wait]) => {
   let calls = 0;
-  const job = process("job", { version: 1 }, async (p) => {
+  const job = workflow("job", { version: 1 }, async (p) => {
     calls += 1;
     for (let n = 0; n < events; n++) await wait(p);
   });
   for (let n = 0; n < 2; n++)
-    cluster.worker({ processes: [job], activities: [implement(ping, () => undefined)], guard: "off" });
+    cluster.worker({ workflows: [job], activities: [implement(ping, () => undefined)], guard: "off" });
   const { id } = await cluster.client.start(job, null);
   for (let n = 0; kind === "signals" && n < events; n++) {
     await cluster.untilQuiescent();

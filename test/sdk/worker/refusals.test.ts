@@ -6,13 +6,13 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createClient, type Fetch } from "../../../sdk/client.js";
-import { process, serve, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { workflow, serve, worker, type WorkerOptions } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
 import { callOnce, secret } from "./calls.js";
 
 useTestCluster({ namespace: undefined });
 
-const order = process("order", { version: 1 }, async (p) => {
+const order = workflow("order", { version: 1 }, async (p) => {
   await p.sleep(50);
   return p.step("charge", () => "paid");
 });
@@ -30,7 +30,7 @@ function behind(gateway: Gateway, options: Partial<WorkerOptions> = {}, endpoint
   const fetch: Fetch = async (url, init) =>
     gateway(new URL(url), init.method, typeof init.body === "string" ? init.body : "") || cluster.fetch(url, init);
   const client = createClient({ endpoints, fetch, clock: cluster.time, random: () => 0 });
-  worker({ processes: [order], client, clock: cluster.time, warn: (text) => void texts.push(text), ...options });
+  worker({ workflows: [order], client, clock: cluster.time, warn: (text) => void texts.push(text), ...options });
   return texts;
 }
 
@@ -59,12 +59,12 @@ test.each([
   [403, [1, 2, 3], "refused", /403.* That has happened \d+ times/],
 ])("a proxy that refuses the result of a step with %i pauses the run", async (status, expected, Code, Message) => {
   const attempts: number[] = [];
-  const pay = process("order", { version: 1 }, (p) =>
+  const pay = workflow("order", { version: 1 }, (p) =>
     p.step("charge", ({ attempt }) => (attempts.push(attempt), "a receipt")),
   );
   let isBlocked = true;
   behind((_url, _method, body) => isBlocked && body.includes("a receipt") && new Response("No", { status }), {
-    processes: [pay],
+    workflows: [pay],
   });
   const { id } = await cluster.client.start(pay, null);
   await cluster.advance("10m");
@@ -95,12 +95,12 @@ describe("a token that allows no further wait", () => {
 
   test("does not delay the cancellation of a step", async () => {
     let [signal, refusals] = [undefined as AbortSignal | undefined, 0];
-    const slow = process("slow", { version: 1 }, (p) =>
+    const slow = workflow("slow", { version: 1 }, (p) =>
       p.step("slow", (step) => once((signal = step.signal), "abort").then(() => null)),
     );
     const { id } = await cluster.client.start(slow, null);
     const count = (url: URL) => url.pathname.includes("slow") && limit(url) && (refusals += 1);
-    behind((url) => (count(url), limit(url)), { processes: [slow] });
+    behind((url) => (count(url), limit(url)), { workflows: [slow] });
     const stepUntil = (condition: () => boolean) =>
       until(() => condition() || (cluster.time.step(cluster.time.now() + 2), false));
     await stepUntil(() => signal !== undefined && refusals > 0);
@@ -113,8 +113,8 @@ describe("a token that allows no further wait", () => {
 
 describe("a state whose Data names another process than its ID is not run", () => {
   const paid: unknown[] = [];
-  const pay = process("pay", { version: 1 }, (p) => p.step("transfer", () => paid.push(p.info.id)));
-  const report = process("pay.report", { version: 1 }, () => Promise.resolve(null));
+  const pay = workflow("pay", { version: 1 }, (p) => p.step("transfer", () => paid.push(p.info.id)));
+  const report = workflow("pay.report", { version: 1 }, () => Promise.resolve(null));
 
   async function store(ID: string): Promise<void> {
     const { Data } = await cluster.client.getState((await cluster.client.start(pay, null, { startAt: 8e12 })).id);
@@ -123,13 +123,13 @@ describe("a state whose Data names another process than its ID is not run", () =
 
   test.each(["pay.report/1", "other:pay/1", "pay"])("by serve: %s", async (id) => {
     await store(id);
-    const handler = serve({ processes: [pay], secrets: [secret], clock: cluster.time, warn: () => undefined });
+    const handler = serve({ workflows: [pay], secrets: [secret], clock: cluster.time, warn: () => undefined });
     expect([await callOnce(cluster, handler, id), paid]).toEqual([410, []]);
   });
 
   test("by a worker that has both", async () => {
     await store("pay.report/1");
-    quietWorker({ processes: [pay, report] });
+    quietWorker({ workflows: [pay, report] });
     await cluster.untilQuiescent();
     const { PausedReason } = await cluster.client.getState("pay.report/1");
     expect([PausedReason, paid]).toEqual([expect.stringContaining("names the workflow pay"), []]);
@@ -145,7 +145,7 @@ test("a worker sends its token, and does not ask as a balancer does", async () =
   onTestFinished(() => node.close().closeAllConnections());
   await once(node, "listening");
   const endpoints = `http://127.0.0.1:${(node.address() as AddressInfo).port}`;
-  const running = worker({ processes: [order], endpoints, token: "mine", lease: "30s" });
+  const running = worker({ workflows: [order], endpoints, token: "mine", lease: "30s" });
   while (seen.size < 3) await once(node, "request");
   await running.stop();
   expect(Object.fromEntries(seen)).toEqual({

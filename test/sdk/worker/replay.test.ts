@@ -3,13 +3,13 @@
  */
 import { describe, expect, test } from "vitest";
 import type { StateOut } from "../../../sdk/client.js";
-import { encrypted, process, replay, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, workflow, replay, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 let charges = 0;
-const order = process("order", { version: 1 }, async (p, total: number) => {
+const order = workflow("order", { version: 1 }, async (p, total: number) => {
   p.vars["total"] = total;
   const receipt = await p.step("charge", () => `receipt ${++charges}`);
   const ready = p.promise();
@@ -25,14 +25,14 @@ const order = process("order", { version: 1 }, async (p, total: number) => {
 /** The state as a person would save it. */
 async function saved(): Promise<StateOut> {
   charges = 0;
-  cluster.worker({ processes: [order] });
+  cluster.worker({ workflows: [order] });
   const { id } = await cluster.client.start(order, 30, { id: "17" });
   await cluster.untilQuiescent();
   return JSON.parse(JSON.stringify(await cluster.client.getState(id))) as StateOut;
 }
 
 const other = (run: (p: ProcessContext) => PromiseLike<unknown>, version = 2) =>
-  process<number, unknown>("order", { version }, run);
+  workflow<number, unknown>("order", { version }, run);
 
 describe("a replay", () => {
   test("shows every operation with its line and what it was given, and does nothing", async () => {
@@ -71,7 +71,7 @@ describe("a replay", () => {
 
   test("takes what a codec wrote", async () => {
     const codec = encrypted(new Uint8Array(16));
-    cluster.worker({ processes: [order], codec });
+    cluster.worker({ workflows: [order], codec });
     await cluster.newClient({ codec }).start(order, 30, { id: "17" });
     await cluster.untilQuiescent();
     const state = await cluster.client.getState("order/17");
@@ -120,7 +120,7 @@ describe("a replay of other code", () => {
   test("takes the version of the state if it is there, and refuses what is no such process", async () => {
     const state = await saved();
     expect((await replay([other(() => Promise.resolve(1)), order], state)).mismatch).toBeUndefined();
-    const stranger = process("stranger", { version: 1 }, () => Promise.resolve());
+    const stranger = workflow("stranger", { version: 1 }, () => Promise.resolve());
     await expect(replay(stranger, state)).rejects.toMatchObject({ code: "bad_request" });
     await cluster.client.cancel("order/17");
     await cluster.untilQuiescent();

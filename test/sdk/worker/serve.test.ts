@@ -4,7 +4,7 @@
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
 import { describe, expect, test } from "vitest";
-import { Failure, nodeHandler, process, serve, type ProcessContext, type ServeOptions } from "../../../sdk/sdk.js";
+import { Failure, nodeHandler, workflow, serve, type ProcessContext, type ServeOptions } from "../../../sdk/sdk.js";
 import { memoryFetch } from "../../../src/testing/memory-fetch.js";
 import { callAll, callOnce, otherSecret, secret, signedCall } from "./calls.js";
 
@@ -14,11 +14,11 @@ useTestCluster({ namespace: undefined });
 
 /** A handler with one process, which is started: under the key 1. */
 async function served<T>(run: (p: ProcessContext) => Promise<T>, options: Partial<ServeOptions> = {}) {
-  const definition = process<null, T>("served", { version: 1 }, run);
+  const definition = workflow<null, T>("served", { version: 1 }, run);
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
   const handler = serve({
-    ...{ processes: [definition], secrets: [secret], clock: cluster.time, guard: "throw", warn },
+    ...{ workflows: [definition], secrets: [secret], clock: cluster.time, guard: "throw", warn },
     ...options,
   });
   const { id } = await cluster.client.start(definition, null, { id: "1", callback });
@@ -30,7 +30,7 @@ describe.each(["with its answer", "by requests"])("everything is stored %s", (ho
   const status = how === "by requests" ? 204 : 200;
 
   test("R17 steps, timers, channels, children", async () => {
-    const child = process("served-child", { version: 1 }, (p, n: number) => p.step("double", () => n * 2));
+    const child = workflow("served-child", { version: 1 }, (p, n: number) => p.step("double", () => n * 2));
     let runs = 0;
     const { id, handler, result } = await served(
       async (p) => {
@@ -152,7 +152,7 @@ describe("calls are refused", () => {
       await p.sleep("1s");
       return Math.random();
     });
-    const other = process("elsewhere", { version: 1 }, () => Promise.resolve());
+    const other = workflow("elsewhere", { version: 1 }, () => Promise.resolve());
     const { id: unknown } = await cluster.client.start(other, null, { id: "1", callback });
     expect(await callOnce(cluster, handler, unknown)).toBe(503);
     expect(await callOnce(cluster, handler, id)).toBe(200);
@@ -163,9 +163,9 @@ describe("calls are refused", () => {
   });
 
   test("and no handler is made without secrets, or with what is none", () => {
-    expect(() => serve({ processes: [] })).toThrow("secrets");
-    expect(() => serve({ processes: [], secrets: ["secret"] })).toThrow("whsec_");
-    expect(() => serve({ processes: [], secrets: ["whsec_%"] })).toThrow("whsec_");
+    expect(() => serve({ workflows: [] })).toThrow("secrets");
+    expect(() => serve({ workflows: [], secrets: ["secret"] })).toThrow("whsec_");
+    expect(() => serve({ workflows: [], secrets: ["whsec_%"] })).toThrow("whsec_");
   });
 });
 

@@ -2,12 +2,12 @@
 import { expect, test } from "vitest";
 import type { WorkersOut } from "../../../protocol/runs.js";
 import { isServed, servesLengthMax } from "../../../protocol/serves.js";
-import { activity, implement, process } from "../../../sdk/sdk.js";
+import { activity, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-const order = (version: string, more = {}) => process("order", { version, ...more }, () => Promise.resolve(null));
+const order = (version: string, more = {}) => workflow("order", { version, ...more }, () => Promise.resolve(null));
 
 async function workers(query = "") {
   await cluster.untilQuiescent();
@@ -21,7 +21,7 @@ test("versions and activities of any text arrive, and a worker is active until i
   const odd = ["a,b", "100%2C", "1+1 &=?", "версия\n"];
   const worker = cluster.worker({
     name: "pay",
-    processes: [...odd.map((one) => order(one)), order("3", { migrate: () => ({}) })],
+    workflows: [...odd.map((one) => order(one)), order("3", { migrate: () => ({}) })],
     activities: [implement(activity<null, null>("ocr", "scan"), () => null)],
   });
   const Types = [
@@ -37,7 +37,7 @@ test("versions and activities of any text arrive, and a worker is active until i
 });
 
 test("a list that is too long is left out, and the worker still polls", async () => {
-  cluster.worker({ processes: [order("1"), order("v".repeat(servesLengthMax))] });
+  cluster.worker({ workflows: [order("1"), order("v".repeat(servesLengthMax))] });
   expect(await workers()).toEqual([expect.objectContaining({ Active: true, Types: [{ Type: "app:order" }] })]);
 });
 

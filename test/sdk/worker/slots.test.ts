@@ -2,17 +2,17 @@
  * Workers with fewer slots than names: work begins when there is a slot, whatever its name.
  */
 import { expect, test } from "vitest";
-import { process, type ProcessContext } from "../../../sdk/sdk.js";
+import { workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 const named = (count: number, run: (p: ProcessContext, n: number) => PromiseLike<unknown>) =>
-  Array.from({ length: count }, (_, n) => process<null, unknown>(`name-${n}`, { version: 1 }, (p) => run(p, n)));
+  Array.from({ length: count }, (_, n) => workflow<null, unknown>(`name-${n}`, { version: 1 }, (p) => run(p, n)));
 
 test("W22 an idle worker begins at once", async () => {
   const workflows = named(10, (_, n) => Promise.resolve(n));
-  cluster.worker({ processes: workflows, concurrency: 2 });
+  cluster.worker({ workflows, concurrency: 2 });
   const begin = cluster.time.now();
   for (const [n, one] of workflows.entries())
     expect(await cluster.client.result(await cluster.client.start(one, null))).toBe(n);
@@ -25,7 +25,7 @@ test("one busy name does not starve the others", async () => {
   const starts = [];
   for (const [n, one] of workflows.entries())
     for (let count = n === 0 ? 30 : 1; count > 0; count--) starts.push(await cluster.client.start(one, null));
-  cluster.worker({ processes: workflows, concurrency: 1 });
+  cluster.worker({ workflows, concurrency: 1 });
   await Promise.all(starts.map((one) => cluster.client.result(one)));
   expect(ran.length).toBe(starts.length);
   expect(ran.slice(0, 10)).toEqual(expect.arrayContaining([1, 2, 3, 4]));
@@ -36,7 +36,7 @@ test("what comes while all slots are taken goes to another worker, or waits with
   const workflows = named(3, (p) =>
     p.step("slow", () => new Promise<void>((end) => ends.push(end))).then(() => p.info),
   );
-  const workers = [0, 1].map(() => cluster.worker({ processes: workflows, concurrency: 1 }));
+  const workers = [0, 1].map(() => cluster.worker({ workflows, concurrency: 1 }));
   const results = [];
   for (const [n, one] of workflows.entries()) {
     results.push(cluster.client.result<unknown>(await cluster.client.start(one, null)));

@@ -6,7 +6,7 @@ import { Writable } from "node:stream";
 import { pino } from "pino";
 import { describe, expect, test } from "vitest";
 import { traceOfRun, withoutPlaces } from "../../../runs/format/trace.js";
-import { activity, encrypted, Failure, implement, ingress, object, process, service } from "../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, ingress, object, workflow, service } from "../../../sdk/sdk.js";
 import type { Logger, ProcessContext } from "../../../sdk/sdk.js";
 import { readError } from "../../../sdk/values/errors.js";
 import { writeThrown } from "../../../sdk/values/frames.js";
@@ -39,7 +39,7 @@ const declined = ["Declined", frameOf("charge"), "RangeError", frameOf("askBank"
 const pay = activity("bank", "pay", once);
 const shop = service("shop", { version: 1 }, { buy: (p) => p.step("charge", charge, once) });
 const till = object("till", { version: 1 }, { initial: () => 0, handlers: { buy: () => charge() } });
-const others = { processes: [...shop.processes, ...till.processes], activities: [implement(pay, charge)] };
+const others = { workflows: [...shop.workflows, ...till.workflows], activities: [implement(pay, charge)] };
 
 describe("without a codec", () => {
   useTestCluster();
@@ -162,8 +162,8 @@ describe("with a codec", () => {
   async function startHidden(run: (p: ProcessContext) => PromiseLike<unknown>) {
     const sent: unknown[] = [];
     cluster.onRequest = ({ body }) => void sent.push(body);
-    const [client, hidden] = [cluster.newClient({ codec }), process("hidden", { version: 1 }, run)];
-    quietWorker({ processes: [hidden, ...till.processes], codec });
+    const [client, hidden] = [cluster.newClient({ codec }), workflow("hidden", { version: 1 }, run)];
+    quietWorker({ workflows: [hidden, ...till.workflows], codec });
     const { id } = await client.start(hidden, null);
     await cluster.advance("1m");
     return { id, client, stored: () => sent.join() };

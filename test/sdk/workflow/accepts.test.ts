@@ -10,7 +10,7 @@ import {
   implement,
   ingress,
   object,
-  process,
+  workflow,
   service,
   type ObjectContext,
   type ProcessContext,
@@ -57,13 +57,13 @@ const account = object(
     },
   },
 );
-const alone = process(
+const alone = workflow(
   "alone",
   { version: 1 },
   accepts(positive, (_: ProcessContext, n) => Promise.resolve(n)),
 );
 const pay = activity<number, number>("bank", "pay", { accepts: positive });
-const caller = process("caller", { version: 1 }, (p, [which, n]: [string, number]) => {
+const caller = workflow("caller", { version: 1 }, (p, [which, n]: [string, number]) => {
   const refs = { service: shop.handlers.take, object: account.of("a").take, process: alone, activity: pay };
   const ref = refs[which as keyof typeof refs];
   return n > 0 ? p.call(ref, n) : p.spawn(ref, n).result;
@@ -72,7 +72,7 @@ const caller = process("caller", { version: 1 }, (p, [which, n]: [string, number
 useTestCluster({ alwaysReplay: true });
 const begin = () =>
   cluster.worker({
-    processes: [...shop.processes, ...account.processes, alone, caller],
+    workflows: [...shop.workflows, ...account.workflows, alone, caller],
     activities: [implement(pay, (n) => n)],
   });
 const call = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>

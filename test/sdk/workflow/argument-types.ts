@@ -2,7 +2,7 @@
  * What the compiler accepts and refuses in calls of `p`. It is only compiled.
  */
 import type { Duration } from "../../../sdk/client.js";
-import { process, typed, workflow, type ContextOf, type ProcessContext } from "../../../sdk/sdk.js";
+import { typed, workflow, type ContextOf, type ProcessContext } from "../../../sdk/sdk.js";
 
 export async function durations<D extends Duration>(p: ProcessContext, generic: D, text: string, n: number) {
   for (const one of [text, n, "1h" as Duration]) await p.sleep(one);
@@ -19,8 +19,8 @@ export async function durations<D extends Duration>(p: ProcessContext, generic: 
   await p.deadline("banana");
 }
 
-const invoice = process("invoice", { version: 1 }, (_, id: string) => Promise.resolve(id.length));
-const cleanup = process("cleanup", { version: 1 }, () => Promise.resolve(true));
+const invoice = workflow("invoice", { version: 1 }, (_, id: string) => Promise.resolve(id.length));
+const cleanup = workflow("cleanup", { version: 1 }, () => Promise.resolve(true));
 
 export async function inputs(p: ProcessContext): Promise<[number, boolean, boolean]> {
   // @ts-expect-error the input is missing

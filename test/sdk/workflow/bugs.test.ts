@@ -2,7 +2,7 @@
  * Errors in process code that are no outcome: the process is paused with the line, and continues when it is mended.
  */
 import { describe, expect, test } from "vitest";
-import { channel, Failure, process, replay, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { channel, Failure, replay, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -12,7 +12,7 @@ interface Order {
 }
 
 const order = (run: (p: ProcessContext, order: Order) => PromiseLike<unknown>) =>
-  process<Order, unknown>("order", { version: 1 }, run);
+  workflow<Order, unknown>("order", { version: 1 }, run);
 
 /** Runs `buggy` until it is paused, then `mended`. `charges` counts a step that both do first. */
 async function mend(code: (p: ProcessContext, length: () => number) => PromiseLike<unknown>) {
@@ -24,7 +24,7 @@ async function mend(code: (p: ProcessContext, length: () => number) => PromiseLi
     });
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
-  const first = cluster.worker({ processes: [make((input) => (input as Required<Order>).customer.name.length)], warn });
+  const first = cluster.worker({ workflows: [make((input) => (input as Required<Order>).customer.name.length)], warn });
   const { id } = await cluster.client.start(
     order(() => Promise.resolve()),
     {},
@@ -33,7 +33,7 @@ async function mend(code: (p: ProcessContext, length: () => number) => PromiseLi
   await cluster.advance("1h");
   const paused = await cluster.client.getState(id);
   first.kill();
-  cluster.worker({ processes: [make((input) => input.customer?.name.length ?? 0)] });
+  cluster.worker({ workflows: [make((input) => input.customer?.name.length ?? 0)] });
   await cluster.client.resumeState(id);
   const result = await cluster.complete(cluster.client.result(id));
   return { paused, warnings, result, charges };
@@ -70,13 +70,13 @@ test("a workflow refuses a value that does not fit the schema of a channel, also
   const items = channel<number>("items", { "~standard": { version: 1, vendor: "test", ...whole } });
   const cart = (next: (p: ProcessContext) => PromiseLike<number>) =>
     workflow<null, number>("cart", { version: 1 }, async (p) => (await next(p)) + (await next(p)));
-  const first = cluster.worker({ processes: [cart((p) => p.recv(items))], warn: () => undefined });
+  const first = cluster.worker({ workflows: [cart((p) => p.recv(items))], warn: () => undefined });
   const { id } = await cluster.client.start(cart(() => Promise.resolve(0)));
   await cluster.client.send("items", 0.5, { wait: "1m" });
   await cluster.advance("1s");
   expect(await cluster.client.getState(id)).toMatchObject({ Status: "waiting" });
   first.kill();
-  cluster.worker({ processes: [cart((p) => p.recv(items).catch(() => 0))] });
+  cluster.worker({ workflows: [cart((p) => p.recv(items).catch(() => 0))] });
   for (const count of [7, 2]) await cluster.client.send("items", count, { wait: "1m" });
   expect(await cluster.complete(cluster.client.result(id))).toBe(9);
 });
@@ -87,7 +87,7 @@ test("a bug in a loop is still one when it was caught, stored, and thrown again"
       .loop(0, () => Promise.reject(new TypeError("late")))
       .then(null, (error: unknown) => p.sleep("1m").then(() => Promise.reject(error as Error))),
   );
-  cluster.worker({ processes: [late], cached: 0, warn: () => undefined });
+  cluster.worker({ workflows: [late], cached: 0, warn: () => undefined });
   const { id } = await cluster.client.start(late, {});
   await cluster.advance("1h");
   const { Status, PausedReason } = await cluster.client.getState(id);
@@ -97,7 +97,7 @@ test("a bug in a loop is still one when it was caught, stored, and thrown again"
 
 test("the caller is told soon, and a replay shows the line", async () => {
   const buggy = order((_, { customer }) => Promise.resolve((customer as { name: string }).name));
-  cluster.worker({ processes: [buggy], warn: () => undefined });
+  cluster.worker({ workflows: [buggy], warn: () => undefined });
   const started = await cluster.client.start(buggy, {});
   const told = cluster.client.result(started).then(null, (error: unknown) => error);
   await cluster.advance("2s");
@@ -114,7 +114,7 @@ test("outcomes end the process as before: a Failure, and what p itself throws", 
     if (customer) throw new Failure("sold out", { code: "sold_out" });
     await p.recv("closed");
   });
-  cluster.worker({ processes: [ends] });
+  cluster.worker({ workflows: [ends] });
   await cluster.client.closeChannel("closed");
   const codes = [];
   for (const input of [{ customer: { name: "Ada" } }, {}]) {

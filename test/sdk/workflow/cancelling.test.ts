@@ -156,7 +156,7 @@ describe("a cancellation during a step", () => {
         cancelled: (data, reason) => end(`${data}: ${JSON.stringify(reason)}`),
       },
     );
-    cluster.worker({ processes: [lock], cached: 0, newsAfter: 0 });
+    cluster.worker({ workflows: [lock], cached: 0, newsAfter: 0 });
     const started = await cluster.client.start(lock, null);
     await long.cancelDuring(started.id);
     expect(await cluster.client.result(started)).toBe(`door: "too late"`);

@@ -2,7 +2,7 @@
  * Loops, cancellation, undoing: how parts of a process end, and the process itself.
  */
 import { describe, expect, test } from "vitest";
-import { Failure, process } from "../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../sdk/sdk.js";
 import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -152,8 +152,8 @@ describe("cancellation", () => {
 
   test("before the start ends it unrun", async () => {
     let runs = 0;
-    const later = process("later", { version: 1 }, () => Promise.resolve(++runs));
-    cluster.worker({ processes: [later] });
+    const later = workflow("later", { version: 1 }, () => Promise.resolve(++runs));
+    cluster.worker({ workflows: [later] });
     const started = await cluster.client.start(later, null, { startAt: cluster.time.now() + 60_000 });
     await cluster.client.cancel(started.id);
     await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "cancelled" });
@@ -163,12 +163,12 @@ describe("cancellation", () => {
 
   test("loses no value that was received before it", async () => {
     const seen: unknown[] = [];
-    const definition = process("test", { version: 1 }, async (p) => {
+    const definition = workflow("test", { version: 1 }, async (p) => {
       seen.push(await p.recv("jobs"));
       await p.recv("jobs");
     });
     const started = await cluster.client.start(definition, null, { id: "1" });
-    const worker = cluster.worker({ processes: [definition], cached: 0 });
+    const worker = cluster.worker({ workflows: [definition], cached: 0 });
     await cluster.untilQuiescent();
     const stopped = worker.stop();
     // Its put-back still waits for the next result.
@@ -176,14 +176,14 @@ describe("cancellation", () => {
     await stopped;
     await cluster.client.cancel(started.id);
     await cluster.client.send("jobs", "first");
-    cluster.worker({ processes: [definition] });
+    cluster.worker({ workflows: [definition] });
     await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "cancelled" });
     expect(seen).toEqual(["first"]);
   });
 
   test("of a child by its parent", async () => {
-    const child = process("child", { version: 1 }, (p) => p.recv("never"));
-    cluster.worker({ processes: [child] });
+    const child = workflow("child", { version: 1 }, (p) => p.recv("never"));
+    cluster.worker({ workflows: [child] });
     const { result } = await start(async (p) => {
       const { id, result } = p.spawn(child, null);
       await p.sleep("1s");

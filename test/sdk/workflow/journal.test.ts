@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { encrypted, type JournalEntry, type PatchBody } from "../../../sdk/client.js";
-import { process, replay } from "../../../sdk/sdk.js";
+import { workflow, replay } from "../../../sdk/sdk.js";
 import type { SentRequest } from "../../../src/testing/testing.js";
 import { cluster, dataOf, start, useTestCluster } from "../cluster-fixture.js";
 
@@ -23,7 +23,7 @@ function watch(fault: (request: SentRequest) => "drop" | "lose" | "kill" | undef
   };
 }
 
-const pages = process("pages", { version: 1 }, async (p) => {
+const pages = workflow("pages", { version: 1 }, async (p) => {
   const read: string[] = [];
   for (let at = 0; at < steps; at++) {
     read.push(await p.step("page", () => (begun.push(at), page(at))));
@@ -35,7 +35,7 @@ const expected = [...Array.from({ length: steps }, (_, at) => page(at)), "now", 
 
 test("W18 each put-back sends only the new steps, and another worker continues", async () => {
   watch();
-  const first = cluster.worker({ processes: [pages] });
+  const first = cluster.worker({ workflows: [pages] });
   const { id } = await cluster.client.start(pages);
   await cluster.untilQuiescent();
   expect(Math.max(...sent.slice(10))).toBeLessThan(2 * 4096);
@@ -45,7 +45,7 @@ test("W18 each put-back sends only the new steps, and another worker continues",
   expect((await replay(pages, state)).trace).toHaveLength(steps + 1);
   await expect(replay(pages, { ...state, Journal: [] })).rejects.toMatchObject({ code: "bad_request" });
   first.kill();
-  cluster.worker({ processes: [pages] });
+  cluster.worker({ workflows: [pages] });
   await cluster.client.send("go on", "now");
   expect(await cluster.client.result(id)).toEqual(expected);
   expect(begun).toHaveLength(steps);
@@ -58,10 +58,10 @@ test.each(["drop", "lose", "kill"] as const)(
     let count = 0;
     watch(({ method, worker }) => {
       if (method !== "PATCH" || worker === undefined || ++count % 4 !== 0) return undefined;
-      if (fault === "kill") cluster.worker({ processes: [pages] });
+      if (fault === "kill") cluster.worker({ workflows: [pages] });
       return fault;
     });
-    cluster.worker({ processes: [pages] });
+    cluster.worker({ workflows: [pages] });
     const { id } = await cluster.client.start(pages);
     const told = cluster.client.send("go on", "now", { wait: "1 day" });
     await cluster.advance("1h");
@@ -91,7 +91,7 @@ test("a codec encodes the entries", async () => {
   watch();
   const codec = encrypted(new Uint8Array(16));
   const client = cluster.newClient({ codec });
-  cluster.worker({ processes: [pages], codec, cached: 0 });
+  cluster.worker({ workflows: [pages], codec, cached: 0 });
   const { id } = await client.start(pages);
   await cluster.untilQuiescent();
   const state = await client.getState(id);
@@ -103,7 +103,7 @@ test("a codec encodes the entries", async () => {
 
 test("on a service without journals all of it stays in Data, and moves when there are some", async () => {
   watch(({ path }) => (path.includes("/history") ? "drop" : undefined));
-  const first = cluster.worker({ processes: [pages], cached: 0 });
+  const first = cluster.worker({ workflows: [pages], cached: 0 });
   const { id } = await cluster.client.start(pages);
   await cluster.untilQuiescent();
   expect((await dataOf(id)).journal).toHaveLength(steps + 1);
@@ -113,7 +113,7 @@ test("on a service without journals all of it stays in Data, and moves when ther
     if (method === "PATCH") kept.push((JSON.parse(body) as PatchBody).Journal?.Keep ?? undefined);
     return undefined;
   };
-  cluster.worker({ processes: [pages] });
+  cluster.worker({ workflows: [pages] });
   await cluster.client.send("go on", "now");
   expect(await cluster.client.result(id)).toEqual(expected);
   // The first put-back brings all entries, the last one only its own.

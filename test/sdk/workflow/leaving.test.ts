@@ -2,7 +2,7 @@
  * What a process leaves behind: tasks that nobody awaits any more, records of channels that nobody will close again.
  */
 import { describe, expect, test } from "vitest";
-import { activity, collector, implement, process } from "../../../sdk/sdk.js";
+import { activity, collector, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -19,7 +19,7 @@ describe("an activity that was called in a loop and not awaited", () => {
     "is cancelled when its iteration ends (kept in memory: $cached)",
     async (kept) => {
       cluster.worker({ activities: [implement(slow, (_, a) => a.pending())] });
-      const caller = process("caller", { version: 1 }, async (p) => {
+      const caller = workflow("caller", { version: 1 }, async (p) => {
         await p.loop(0, async (n, p) => {
           if (n === 2) return p.done();
           const r = await p.select({ done: p.call(slow, n), late: p.after("1m") });
@@ -28,7 +28,7 @@ describe("an activity that was called in a loop and not awaited", () => {
         });
         await p.sleep("1h");
       });
-      cluster.worker({ processes: [caller], ...kept });
+      cluster.worker({ workflows: [caller], ...kept });
       const started = await cluster.client.start(caller, null);
       await cluster.untilQuiescent();
       expect(await statuses()).toEqual(["waiting"]);
@@ -44,7 +44,7 @@ describe("an activity that was called in a loop and not awaited", () => {
   test("is cancelled as well when the loop ends by an error, and one that was awaited is not", async () => {
     const tokens: string[] = [];
     cluster.worker({ activities: [implement(slow, (_, a) => (tokens.push(a.token), a.pending()))] });
-    const caller = process("caller", { version: 1 }, async (p) => {
+    const caller = workflow("caller", { version: 1 }, async (p) => {
       const failed = p.loop(0, async (_, p): Promise<number> => {
         const first = p.call(slow, 1);
         void p.call(slow, 2);
@@ -53,7 +53,7 @@ describe("an activity that was called in a loop and not awaited", () => {
       });
       await failed.then(null, () => p.sleep("1h"));
     });
-    cluster.worker({ processes: [caller], cached: 0 });
+    cluster.worker({ workflows: [caller], cached: 0 });
     await cluster.client.start(caller, null, { id: "1" });
     await cluster.untilQuiescent();
     await cluster.client.resolve(tokens[0] as string, "done");
@@ -65,7 +65,7 @@ describe("an activity that was called in a loop and not awaited", () => {
 });
 
 describe("channels of processes that are forgotten", () => {
-  const quick = process("quick", { version: 1 }, async (p, how: string) => {
+  const quick = workflow("quick", { version: 1 }, async (p, how: string) => {
     const [promise, buffered] = [p.promise(), p.chan(3)];
     p.resolve(promise.id, how);
     p.make("of-somebody-else", 1);
@@ -78,7 +78,7 @@ describe("channels of processes that are forgotten", () => {
 
   test("are deleted with the last that could ask for them, and not before", async () => {
     const collecting = collector(cluster.client);
-    cluster.worker({ processes: [quick, collecting] });
+    cluster.worker({ workflows: [quick, collecting] });
     await cluster.client.start(collecting, ["quick"], { id: "1" });
     const done = await cluster.client.start(quick, "done", { id: "a/b" });
     const waits = await cluster.client.start(quick, "waits", { id: "c" });
@@ -97,7 +97,7 @@ describe("channels of processes that are forgotten", () => {
   });
 
   test("so that another process may begin under the same ID", async () => {
-    cluster.worker({ processes: [quick] });
+    cluster.worker({ workflows: [quick] });
     const first = await cluster.client.start(quick, "first", { id: "a" });
     await cluster.untilQuiescent();
     await cluster.client.cancel(first.id);

@@ -6,7 +6,7 @@ import { parser } from "typescript-eslint";
 import { describe, expect, test } from "vitest";
 import type { StandardSchema } from "../../../sdk/values/channel.js";
 import { recommended } from "../../../sdk/eslint.js";
-import { accepts, object, process, service, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { accepts, object, workflow, service, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -63,7 +63,7 @@ describe.each<[string, string[]]>([
   test("for a test cluster", async () => {
     const url = `data:text/javascript,${encodeURIComponent(`export default ${source}`)}`;
     const { default: run } = (await import(url)) as { default: Run };
-    expect(warningsOf({ processes: [process("sum", { version: 1 }, run)] }).map(found)).toEqual(expected);
+    expect(warningsOf({ workflows: [workflow("sum", { version: 1 }, run)] }).map(found)).toEqual(expected);
   });
 });
 
@@ -89,17 +89,17 @@ const checked = accepts(anything, handlers.sum);
 const options = { version: 1 };
 
 test.each<[string, WorkerOptions["processes"]]>([
-  ["plain", [process("plain", options, handlers.sum)]],
-  ["checked", [process("checked", options, checked)]],
-  ["shop.sum", service("shop", options, { sum: checked }).processes],
-  ["box", object("box", options, { initial: () => 0, handlers }).processes],
+  ["plain", [workflow("plain", options, handlers.sum)]],
+  ["checked", [workflow("checked", options, checked)]],
+  ["shop.sum", service("shop", options, { sum: checked }).workflows],
+  ["box", object("box", options, { initial: () => 0, handlers }).workflows],
 ])("a test cluster reads methods and handlers, and warns once: %s", (name, workflows = []) => {
-  expect(warningsOf({ processes: workflows })).toEqual([
+  expect(warningsOf({ workflows })).toEqual([
     `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
   ]);
 });
 
 test("it says nothing without a source, or with the guard off", () => {
-  expect(warningsOf({ processes: [process("bound", options, handlers.sum.bind(undefined))] })).toEqual([]);
-  expect(warningsOf({ processes: [process("sum", options, handlers.sum)], guard: "off" })).toEqual([]);
+  expect(warningsOf({ workflows: [workflow("bound", options, handlers.sum.bind(undefined))] })).toEqual([]);
+  expect(warningsOf({ workflows: [workflow("sum", options, handlers.sum)], guard: "off" })).toEqual([]);
 });

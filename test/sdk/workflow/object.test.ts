@@ -2,7 +2,7 @@
  * Keyed objects: one writer each, messages that are called, sent, delayed and deduplicated.
  */
 import { beforeEach, describe, expect, expectTypeOf, test } from "vitest";
-import { Failure, object, process } from "../../../sdk/sdk.js";
+import { Failure, object, workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 const account = object(
@@ -31,7 +31,7 @@ const account = object(
 
 useTestCluster();
 beforeEach(() => {
-  cluster.worker({ processes: account.processes, cached: 0 });
+  cluster.worker({ workflows: account.workflows, cached: 0 });
 });
 
 const alice = account.of("alice");
@@ -83,13 +83,13 @@ describe("an object", () => {
   });
 
   test("is called by processes, now and later, and raced against time", async () => {
-    const caller = process("caller", { version: 1 }, async (p) => {
+    const caller = workflow("caller", { version: 1 }, async (p) => {
       p.spawn(alice.add, 100, { startAt: p.now() + 86_400_000 });
       const now = await p.call(alice.add, 5);
       const r = await p.select({ asked: p.call(alice.approve, null), late: p.after("2 days") });
       return [now, r.tag];
     });
-    cluster.worker({ processes: [caller] });
+    cluster.worker({ workflows: [caller] });
     const started = await cluster.client.start(caller, null);
     await cluster.advance("3 days");
     expect(await cluster.client.result(started)).toEqual([5, "late"]);
@@ -134,7 +134,7 @@ describe("an object", () => {
         },
       },
     );
-    cluster.worker({ processes: busy.processes, cached: 0 });
+    cluster.worker({ workflows: busy.workflows, cached: 0 });
     const failed = await cluster.client.start(busy.of("a").fail, null);
     await cluster.advance("2s");
     await expect(cluster.client.result(failed)).rejects.toMatchObject({ code: "no_mail" });

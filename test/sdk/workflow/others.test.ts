@@ -2,7 +2,7 @@
  * What a process has to do with others: its threads, other processes, promises.
  */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, process } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, failureOf, startAndSettle as start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ seed: 3 });
@@ -59,14 +59,14 @@ describe("threads", () => {
 });
 
 describe("other processes", () => {
-  const double = process("double", { version: 1 }, async (p, n: number) => {
+  const double = workflow("double", { version: 1 }, async (p, n: number) => {
     await p.sleep("1s");
     if (n < 0) throw new Failure("negative", { code: "negative", details: { n } });
     return n * 2;
   });
 
   test("R26 P15 are called, and their failures thrown", async () => {
-    cluster.worker({ processes: [double] });
+    cluster.worker({ workflows: [double] });
     const { result } = await start(async (p) => {
       const calls = [p.call(double, 1), p.call(double, 2)];
       const failed = await p
@@ -79,7 +79,7 @@ describe("other processes", () => {
   });
 
   test("are raced against time", async () => {
-    cluster.worker({ processes: [double] });
+    cluster.worker({ workflows: [double] });
     const { result } = await start(async (p) => {
       const quick = await p.select({ done: p.call(double, 4), late: p.after("2s") });
       const slow = await p.select({ done: p.call(double, 4), late: p.after("500ms") });
@@ -90,7 +90,7 @@ describe("other processes", () => {
   });
 
   test("R7 are the same one under the same key, and started once", async () => {
-    cluster.worker({ processes: [double] });
+    cluster.worker({ workflows: [double] });
     const { result } = await start(async (p) => {
       const first = p.spawn(double, 5, { id: "five" });
       const second = p.spawn(double, 6, { id: "five" });
@@ -103,11 +103,11 @@ describe("other processes", () => {
 
   test("are repeated with the same idempotency keys, also in their own children", async () => {
     const charge = activity<null, string>("bank", "charge");
-    const order = process<null, string[]>("order", { version: 1 }, async (p) => [
+    const order = workflow<null, string[]>("order", { version: 1 }, async (p) => [
       await p.step("key", ({ idempotencyKey }) => idempotencyKey),
       await p.call(charge, null),
     ]);
-    cluster.worker({ processes: [order], activities: [implement(charge, (_, a) => a.idempotencyKey)], cached: 0 });
+    cluster.worker({ workflows: [order], activities: [implement(charge, (_, a) => a.idempotencyKey)], cached: 0 });
     const { result } = await start(async (p) => {
       const first = p.spawn(order, null);
       const other = p.spawn(order, null);
@@ -153,16 +153,16 @@ describe("promises", () => {
 });
 
 test("W44 W48 what is awaited has catch and finally, and a start needs no input if the process takes none", async () => {
-  const failing = process("failing", { version: 1 }, () =>
+  const failing = workflow("failing", { version: 1 }, () =>
     Promise.reject<string>(new Failure("no", { code: "refused" })),
   );
-  const caller = process("caller", { version: 1 }, async (p) => {
+  const caller = workflow("caller", { version: 1 }, async (p) => {
     const seen: string[] = [];
     const code = await p.call(failing, null).catch((error: Failure) => error.code);
     await p.after("1s").finally(() => seen.push("waited"));
     return [code, ...seen];
   });
-  cluster.worker({ processes: [failing, caller] });
+  cluster.worker({ workflows: [failing, caller] });
   const started = await cluster.client.start(caller);
   expect(await cluster.complete(cluster.client.result(started))).toEqual(["refused", "waited"]);
 });

@@ -2,21 +2,21 @@
  * The channels of a process belong to it: they stay while somebody may ask for them, and then go by themselves.
  */
 import { expect, test } from "vitest";
-import { object, process, type ObjectContext, type ProcessContext } from "../../../sdk/sdk.js";
+import { object, workflow, type ObjectContext, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 const chans = async () => (await cluster.client.listChannels()).Channels.map(({ Chan }) => Chan);
 
-const echo = process("echo", { version: 1 }, async (p, word: string) => {
+const echo = workflow("echo", { version: 1 }, async (p, word: string) => {
   await p.sleep("1s");
   return word;
 });
 
 test("W2 an ID that is used again gets the new result, and no old cancellation", async () => {
-  const weekly = process("weekly", { version: 1 }, (p, word: string) => p.call(echo, word, { id: "a" }));
-  cluster.worker({ processes: [echo, weekly] });
+  const weekly = workflow("weekly", { version: 1 }, (p, word: string) => p.call(echo, word, { id: "a" }));
+  cluster.worker({ workflows: [echo, weekly] });
   for (const word of ["first", "second"]) {
     const started = await cluster.client.start(weekly, word);
     await cluster.advance("1m");
@@ -34,20 +34,20 @@ test("W2 an ID that is used again gets the new result, and no old cancellation",
 });
 
 test("W24 a parent that calls the same ID again gets the new result, though it could still read the old one", async () => {
-  const parent = process("parent", { version: 1 }, async (p) => {
+  const parent = workflow("parent", { version: 1 }, async (p) => {
     const first = p.spawn(echo, "first", { id: "a" });
     await p.sleep("30 days");
     const late = await first.result;
     return [late, await p.call(echo, "second", { id: "a" })];
   });
-  cluster.worker({ processes: [echo, parent] });
+  cluster.worker({ workflows: [echo, parent] });
   const started = await cluster.client.start(parent, null);
   await cluster.advance("31 days");
   expect(await cluster.client.result(started)).toEqual(["first", "second"]);
 });
 
 test("W50 an endless process keeps no channels of old iterations, except those that it knows", async () => {
-  const endless = process("endless", { version: 1 }, (p) =>
+  const endless = workflow("endless", { version: 1 }, (p) =>
     p.loop("", async (kept, p) => {
       const promise = p.promise<string>();
       p.vars["promise"] = promise.id;
@@ -55,7 +55,7 @@ test("W50 an endless process keeps no channels of old iterations, except those t
       return (await promise) === "keep" ? promise.id : kept;
     }),
   );
-  cluster.worker({ processes: [echo, endless] });
+  cluster.worker({ workflows: [echo, endless] });
   const { id } = await cluster.client.start(endless, null, { id: "a" });
   const settle = async (value: string): Promise<string> => {
     await cluster.advance("1 day");
@@ -77,7 +77,7 @@ test("W50 an endless process keeps no channels of old iterations, except those t
 });
 
 test("W11 W39 a cancellation of nobody says so, and does not meet a later process unless it is told to", async () => {
-  cluster.worker({ processes: [echo] });
+  cluster.worker({ workflows: [echo] });
   const { client } = cluster;
   expect(await client.cancel("echo/a", "typing error")).toBe(false);
   const later = await client.start(echo, "later", { id: "a" });
@@ -96,7 +96,7 @@ test("W50 W51 messages to an object, and the promises of their handlers, leave n
     return (o.state += await promise);
   };
   const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { ask } });
-  cluster.worker({ processes: [...counter.processes] });
+  cluster.worker({ workflows: [...counter.workflows] });
   for (const n of [1, 2, 3]) {
     expect(await cluster.client.result(await cluster.client.start(counter.of("a").ask))).toBe(n);
   }
@@ -106,11 +106,11 @@ test("W50 W51 messages to an object, and the promises of their handlers, leave n
 });
 
 test("W52 a buffer goes with its process, although nobody has taken its values", async () => {
-  const fills = process("fills", { version: 1 }, async (p) => {
+  const fills = workflow("fills", { version: 1 }, async (p) => {
     const buffered = p.chan<number>(3);
     for (const n of [1, 2]) await p.send(buffered, n);
   });
-  cluster.worker({ processes: [fills] });
+  cluster.worker({ workflows: [fills] });
   await cluster.client.result(await cluster.client.start(fills, null, { id: "a" }));
   expect(await cluster.client.getChannel("fills/a/c/1")).toMatchObject({ Values: 2 });
   await cluster.advance("30 days");
@@ -134,14 +134,14 @@ test.for<[string, (p: ProcessContext) => PromiseLike<string> | string]>([
     },
   ],
 ])("a loop gives up the channels of %s when its carry no longer has the ID", async ([, make]) => {
-  const recent = process("recent", { version: 1 }, (p) =>
+  const recent = workflow("recent", { version: 1 }, (p) =>
     p.loop<string[]>([], async (ids, p) => {
       const id = await make(p);
       await p.sleep("20 days");
       return [id, ...ids].slice(0, 2);
     }),
   );
-  cluster.worker({ processes: [echo, recent], cached: 0 });
+  cluster.worker({ workflows: [echo, recent], cached: 0 });
   await cluster.client.start(recent, null);
   await cluster.advance("119 days");
   // Two are in the carry, and one belongs to the current iteration.

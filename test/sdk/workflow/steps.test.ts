@@ -2,7 +2,7 @@
  * Steps: once, again after a failure, beside each other; and the chance and the variables between them.
  */
 import { describe, expect, test } from "vitest";
-import { Failure, process, type StepContext } from "../../../sdk/sdk.js";
+import { Failure, workflow, type StepContext } from "../../../sdk/sdk.js";
 import { cluster, dataOf, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -35,8 +35,10 @@ describe("steps", () => {
     const warnings: string[] = [];
     const listen = ({ name }: Error) => void warnings.push(name);
     globalThis.process.on("warning", listen);
-    const others = Array.from({ length: 12 }, (_, n) => process(`other-${n}`, { version: 1 }, () => Promise.resolve()));
-    cluster.worker({ processes: others });
+    const others = Array.from({ length: 12 }, (_, n) =>
+      workflow(`other-${n}`, { version: 1 }, () => Promise.resolve()),
+    );
+    cluster.worker({ workflows: others });
     const { result } = await start(async (p) => {
       const steps = Array.from({ length: 20 }, (_, n) => p.step(`step ${n}`, () => n));
       return (await Promise.all(steps)).length;

@@ -3,13 +3,13 @@
  */
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../sdk/client.js";
-import { activity, Failure, implement, object, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 const deep = (levels: number): unknown => (levels === 0 ? 1 : [deep(levels - 1)]);
-const echo = process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
+const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 
 /** What a process is told that gives `value` to a step, a send, a call, a close and a loop, and then ends with it. */
 async function errorsOf(value: unknown) {
@@ -128,7 +128,7 @@ test("W14 undefined is undefined, also after a replay", async () => {
   const take = activity<{ a: 1 } | undefined, number | undefined>("lists", "take");
   const slot = object("slot", { version: 1 }, { initial: () => 0, handlers: { get: (_, input?: number) => input } });
   const seen: unknown[] = [];
-  const all = process("all", { version: 1 }, async (p, input: number | undefined) => {
+  const all = workflow("all", { version: 1 }, async (p, input: number | undefined) => {
     const promise = p.promise<number | undefined>();
     p.resolve(promise.id, undefined);
     const values = {
@@ -147,7 +147,7 @@ test("W14 undefined is undefined, also after a replay", async () => {
     seen.push(values);
     await p.sleep("1 day");
   });
-  const options = { processes: [all, echo, ...slot.processes], activities: [implement(take, (input) => input?.a)] };
+  const options = { workflows: [all, echo, ...slot.workflows], activities: [implement(take, (input) => input?.a)] };
   const first = cluster.worker(options);
   const started = await cluster.client.start(all, undefined);
   await cluster.advance("1 hour");

@@ -3,7 +3,7 @@
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
 import { channel, otherwise, recv, type StandardSchema } from "../../../sdk/client.js";
-import { process } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import { cluster, startAndSettle as start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ seed: 3 });
@@ -229,8 +229,8 @@ describe("time", () => {
   });
 
   test("P19 a start in the future", async () => {
-    const later = process("later", { version: 1 }, (p) => Promise.resolve(p.info.startedAt));
-    cluster.worker({ processes: [later] });
+    const later = workflow("later", { version: 1 }, (p) => Promise.resolve(p.info.startedAt));
+    cluster.worker({ workflows: [later] });
     const startAt = cluster.time.now() + 60_000;
     const started = await cluster.client.start(later, null, { startAt });
     await cluster.advance("1h");

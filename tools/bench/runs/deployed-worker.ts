@@ -10,7 +10,7 @@ process.on("message", () => {
   process.send?.(process.memoryUsage().heapUsed / 2 ** 20);
 });
 await worker({
-  processes: [...processes, versioned(1), ...(newest === "2" ? [versioned(2)] : [])],
+  workflows: [...processes, versioned(1), ...(newest === "2" ? [versioned(2)] : [])],
   activities,
   client: createClient({ endpoints: endpoints.split(","), random: () => 0 }),
   stopOn: ["SIGTERM"],

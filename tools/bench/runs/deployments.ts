@@ -98,7 +98,7 @@ export async function deployments(cluster: SlctCluster, options: BenchOptions, f
     const spread = [...usual.values()].flatMap((times) => times.map((ms) => ms - median(times)));
     const late = { ...summarize(delays), undisturbedP99Ms: summarize(spread).p99Ms };
     found(`${count} minutes, every ${seconds} s, steps of ${stepMs} ms`, {
-      processes: delays.length,
+      workflows: delays.length,
       paused,
       repeatedEffects,
       ...late,

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { createClient } from "../../../sdk/client.js";
-import { process as durable, worker } from "../../../sdk/sdk.js";
+import { workflow, worker } from "../../../sdk/sdk.js";
 import type { Found } from "../figures.js";
 import { sum } from "../load/statistics.js";
 import { ownCpuSeconds, usageOf, writtenBytes } from "../load/usage.js";
@@ -48,7 +48,7 @@ export async function longRun(cluster: SlctCluster, steps: number, found: Found)
   };
   const marks = new Set([0, window, steps - window, steps]);
   const readings: Reading[] = [];
-  const pages = durable(freshPrefix("pages"), { version: 1 }, async (p) => {
+  const pages = workflow(freshPrefix("pages"), { version: 1 }, async (p) => {
     let length = 0;
     for (let at = 0; at <= steps; at++) {
       const text = await p.step("page", async () => {
@@ -60,7 +60,7 @@ export async function longRun(cluster: SlctCluster, steps: number, found: Found)
     }
     return length;
   });
-  const running = worker({ endpoints, processes: [pages] });
+  const running = worker({ endpoints, workflows: [pages] });
   const client = createClient({ endpoints });
   const length = await client.result(await client.start(pages));
   await running.stop();

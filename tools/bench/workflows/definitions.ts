@@ -1,5 +1,5 @@
 /** The measured workflows in slct's SDK, with default options. `Programs` in engine.ts says what they do. */
-import { process as durable } from "../../../sdk/sdk.js";
+import { workflow } from "../../../sdk/sdk.js";
 import {
   advance,
   childPageLength,
@@ -13,47 +13,47 @@ import {
   type Input,
 } from "./engine.js";
 
-export const chain = durable("chain", { version: 1 }, async (p, { seed, count }: Input) => {
+export const chain = workflow("chain", { version: 1 }, async (p, { seed, count }: Input) => {
   let value = seed;
   for (let left = count; left > 0; left--) value = await p.step("advance", advance.bind(null, value));
   return value;
 });
 
-export const fanOut = durable("fanOut", { version: 1 }, async (p, { seed, count }: Input) => {
+export const fanOut = workflow("fanOut", { version: 1 }, async (p, { seed, count }: Input) => {
   const inputs = Array.from({ length: count }, (_, n) => ({ seed: seed + n, count: 1 }));
   return await Promise.all(inputs.map((input) => p.call(chain, input)));
 });
 
-export const signalled = durable("signalled", { version: 1 }, async (p, seed: number) => {
+export const signalled = workflow("signalled", { version: 1 }, async (p, seed: number) => {
   const { value } = await p.select({ signal: p.inbox<number>("signal") });
   return seed + value;
 });
 
-const page = durable("page", { version: 1 }, (p, value: number) =>
+const page = workflow("page", { version: 1 }, (p, value: number) =>
   p.step("page", () => pageAfter(value, childPageLength)),
 );
 
-export const inTurn = durable("inTurn", { version: 1 }, (p, input: Input) =>
+export const inTurn = workflow("inTurn", { version: 1 }, (p, input: Input) =>
   pagedResult(input, (value) => p.call(page, value)),
 );
 
-export const atOnce = durable("atOnce", { version: 1 }, (p, { seed, count }: Input) =>
+export const atOnce = workflow("atOnce", { version: 1 }, (p, { seed, count }: Input) =>
   Promise.all(Array.from({ length: count }, (_, n) => p.step("advance", () => advance(seed + n)))),
 );
 
-export const paged = durable("paged", { version: 1 }, (p, input: Input) =>
+export const paged = workflow("paged", { version: 1 }, (p, input: Input) =>
   pagedResult(input, (value) => p.step("page", () => pageAfter(value, stepPageLength))),
 );
 
-export const queued = durable("queued", { version: 1, concurrency: queueConcurrency }, (p, seed: number) =>
+export const queued = workflow("queued", { version: 1, concurrency: queueConcurrency }, (p, seed: number) =>
   p.step("advance", () => advance(seed)),
 );
 
-export const order = durable("order", { version: 1 }, (p, seed: number) =>
+export const order = workflow("order", { version: 1 }, (p, seed: number) =>
   orderResult(seed, { step: (name, value) => p.step(name, () => fetchCart(value)), sleep: (ms) => p.sleep(ms) }),
 );
 
-export const poll = durable("poll", { version: 1 }, async (p, { seed, count }: Input) => {
+export const poll = workflow("poll", { version: 1 }, async (p, { seed, count }: Input) => {
   let value = seed;
   for (let left = count; left > 0; left--) {
     value = await p.step("advance", advance.bind(null, value));

@@ -69,8 +69,15 @@ function app({ cluster = plain, agent, refuses, words = ["Done."], classifies, w
       if (classifies) await runAgent(p, { model, messages, prompt: "Classify this.", silent: true });
       return (await runAgent(p, { model, messages, ...changed })).text;
     });
-    const processes = [chat, ...(more?.processes ?? [])];
-    const running = worker({ ...options, lease: "30s", grace: 0, warn: () => undefined, ...more, processes });
+    const processes = [chat, ...(more?.workflows ?? [])];
+    const running = worker({
+      ...options,
+      lease: "30s",
+      grace: 0,
+      warn: () => undefined,
+      ...more,
+      workflows: processes,
+    });
     onTestFinished(() => running.stop());
     return running;
   };
@@ -100,7 +107,7 @@ test("later turns give the model what it was told, also after a deployment has r
     file: tool({ inputSchema, execute: () => long("file", 1_000_000) }),
     scan: activityTool(scan as never, { inputSchema }),
   };
-  const { open, requests, running, deploy } = app({ agent: { tools }, worker: { processes: [scan] } });
+  const { open, requests, running, deploy } = app({ agent: { tools }, worker: { workflows: [scan] } });
   const page = await open();
   await page.sendMessage({ text: "!report !scan !file !file !file !file !file" });
   const told = requests.at(-1)?.slice(0, -1) ?? "";

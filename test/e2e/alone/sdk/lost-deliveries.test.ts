@@ -4,7 +4,7 @@ import { createServer, request, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
-import { process, worker } from "../../../../sdk/sdk.js";
+import { workflow, worker } from "../../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../../harness.js";
 
 let cluster: ProcessCluster;
@@ -43,7 +43,7 @@ test.each([
     const client = createClient({ endpoints: api, namespace });
     const all = Array.from({ length: 30 }, (_, n) => n);
     const begun: number[] = [];
-    const job = process("job", { version: 1 }, (p, n: number) =>
+    const job = workflow("job", { version: 1 }, (p, n: number) =>
       p.step("work", async () => {
         begun.push(n);
         await waitFor("all others", () => Promise.resolve(begun.length >= all.length));
@@ -51,7 +51,7 @@ test.each([
       }),
     );
     const started = await Promise.all(all.map((n) => client.start(job, n)));
-    const own = worker({ processes: [job], endpoints: await losing(api, /max=16/, lose), namespace, grace: 0 });
+    const own = worker({ workflows: [job], endpoints: await losing(api, /max=16/, lose), namespace, grace: 0 });
     onTestFinished(() => own.stop());
 
     expect(await Promise.all(started.map((one) => client.result(one, { wait: "15s" })))).toEqual(all.map(() => 1));
@@ -67,13 +67,13 @@ test.each([
 ])("W25 a worker that stops gives back what was on its way: %s", async (namespace, which, options) => {
   const { api } = cluster.member("n1");
   const client = createClient({ endpoints: api, namespace });
-  const job = process("job", { version: 1 }, (p) => p.recv("ready"));
+  const job = workflow("job", { version: 1 }, (p) => p.recv("ready"));
   await client.makeChannel("ready", 1);
   await client.send("ready", 1);
   const { id } = await client.start(job, null);
   let onLost = () => {};
   const lost = new Promise<void>((resolve) => (onLost = resolve));
-  const own = worker({ processes: [job], endpoints: await losing(api, which, onLost), namespace, ...options });
+  const own = worker({ workflows: [job], endpoints: await losing(api, which, onLost), namespace, ...options });
 
   await lost;
   await own.stop();

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
-import { process as durable, worker } from "../../../../sdk/sdk.js";
+import { workflow, worker } from "../../../../sdk/sdk.js";
 import { ChaosCluster } from "../../../../tools/chaos/cluster.js";
 import { ProxyNetwork } from "../../../../tools/chaos/network/proxy-network.js";
 import { Random } from "../../../../tools/random.js";
@@ -38,8 +38,8 @@ async function around(role: "leader" | "follower") {
 
 test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s", async (role) => {
   const { client, cut, elsewhere } = await around(role);
-  const order = durable(role, { version: 1 }, (p) => p.recv(`paid-${role}`));
-  const own = worker({ processes: [order], client, linger: 0 });
+  const order = workflow(role, { version: 1 }, (p) => p.recv(`paid-${role}`));
+  const own = worker({ workflows: [order], client, linger: 0 });
   const over = new AbortController();
   onTestFinished(() => (over.abort(), own.stop()));
   const started = await client.start(order, null);
@@ -65,12 +65,12 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
 
 test("the pulse leaves it too: the worker keeps its step while it lives, and loses it soon after a crash", async () => {
   const { endpoints, cut, elsewhere } = await around("follower");
-  const job = durable<string, string>("job", { version: 1 }, (p) => p.step("work", () => "second worker"));
+  const job = workflow<string, string>("job", { version: 1 }, (p) => p.step("work", () => "second worker"));
   const started = await elsewhere.start(job, "wait");
   const first = spawn(process.execPath, ["dist/test/e2e/sdk/heartbeat-worker.js", endpoints.join(), job.name]);
   onTestFinished(() => void first.kill("SIGKILL"));
   await once(first.stdout, "data");
-  const second = worker({ processes: [job], client: elsewhere });
+  const second = worker({ workflows: [job], client: elsewhere });
   onTestFinished(() => second.stop());
 
   await cut();

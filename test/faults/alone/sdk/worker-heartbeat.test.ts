@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
-import { process as durable, worker } from "../../../../sdk/sdk.js";
+import { workflow, worker } from "../../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { gauge } from "../../../e2e/vitals.js";
 
@@ -24,7 +24,7 @@ async function begun(
   action: string,
   { nodes = cluster.ids, lease = "", program = built } = {},
 ) {
-  const job = durable<string, string>(`job${++count}`, { version: 1 }, (p) => p.step("work", () => "second worker"));
+  const job = workflow<string, string>(`job${++count}`, { version: 1 }, (p) => p.step("work", () => "second worker"));
   const client = createClient(cluster.member(await cluster.leader()).api);
   const started = await client.start(job, action);
   const endpoints = nodes.map((id) => cluster.member(id).api).join();
@@ -32,7 +32,7 @@ async function begun(
   onTestFinished(() => void first.kill("SIGKILL"));
   await once(first.stdout, "data");
   const rival = () => {
-    const second = worker({ processes: [job], client });
+    const second = worker({ workflows: [job], client });
     onTestFinished(() => second.stop());
   };
   return { client, job, first, rival, result: (wait: number) => client.result(started, { wait }) };

@@ -2,7 +2,7 @@
  * Messages to objects while workers die: their IDs, their order, those that cannot be stored, and calls in a circle.
  */
 import { expect, test } from "vitest";
-import { object, process, type ObjectContext } from "../../../../sdk/sdk.js";
+import { object, workflow, type ObjectContext } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 
 const handlers = {
@@ -14,7 +14,7 @@ const list = object("list", { version: 1 }, { initial: () => [] as string[], han
 
 test("an idempotency key counts for one object and handler", async () => {
   const long = "x".repeat(150);
-  const caller = process("caller", { version: 1 }, async (p) => {
+  const caller = workflow("caller", { version: 1 }, async (p) => {
     const lengths = [];
     for (const key of ["a", "b", "a/add", "a%2Fadd", long]) {
       lengths.push(await p.call(list.of(key).add, "called", { id: "1" }));
@@ -24,7 +24,7 @@ test("an idempotency key counts for one object and handler", async () => {
     }
     return lengths;
   });
-  await explore([caller, ...list.processes], {
+  await explore([caller, ...list.workflows], {
     plan: "0",
     scenario: async ({ client }) => {
       expect(await client.result(await client.start(caller))).toEqual(Array(5).fill([1, 1, 3]).flat());
@@ -43,12 +43,12 @@ test("an idempotency key counts for one object and handler", async () => {
 });
 
 test("messages are handled in the order in which they were sent", async () => {
-  const sender = process("sender", { version: 1 }, async (p) => {
+  const sender = workflow("sender", { version: 1 }, async (p) => {
     p.spawn(list.of("a").add, "1");
     p.spawn(list.of("a").add, "2");
     return p.call(list.of("a").read, null);
   });
-  await explore([sender, ...list.processes], {
+  await explore([sender, ...list.workflows], {
     runs: 10,
     scenario: async ({ client }) => {
       await client.start(list.of("b").add, "1");
@@ -64,7 +64,7 @@ test("messages are handled in the order in which they were sent", async () => {
 });
 
 test("a process can send more messages at once than the service creates states", async () => {
-  const sender = process("sender", { version: 1 }, (p) => {
+  const sender = workflow("sender", { version: 1 }, (p) => {
     for (let n = 0; n < 600; n++) p.spawn(list.of(`${n}`).add, "sent");
     return Promise.resolve("done");
   });
@@ -98,7 +98,7 @@ test("a message fails if what it changes cannot be stored, and the object goes o
       },
     },
   );
-  await explore([...room.processes, ...list.processes], {
+  await explore([...room.workflows, ...list.workflows], {
     plan: "0",
     scenario: async ({ client }) => {
       const { say, note, step, count, clear } = room.of("lobby");
@@ -124,10 +124,10 @@ test("a call fails that would wait for its caller", async () => {
     return next === "between" ? o.call(between, others) : o.go((p) => p.call(chain.of(next).go, others));
   };
   const chain = object("chain", { version: 1 }, { initial: () => 0, handlers: { go } });
-  const between = process("between", { version: 1 }, (p, [next, ...others]: string[]) =>
+  const between = workflow("between", { version: 1 }, (p, [next, ...others]: string[]) =>
     p.call(chain.of(next as string).go, others),
   );
-  await explore([between, ...chain.processes], {
+  await explore([between, ...chain.workflows], {
     runs: 5,
     scenario: async ({ client }) => {
       const send = async (to: string, ...ids: string[]) => client.result(await client.start(chain.of(to).go, ids));
@@ -149,7 +149,7 @@ test("a call that nobody awaits may go to its caller, and so may its answer", as
     return Promise.resolve(o.state);
   };
   const ear = object("ear", { version: 1 }, { initial: (): string[] => [], handlers: { hear } });
-  await explore([...ear.processes], {
+  await explore([...ear.workflows], {
     runs: 5,
     scenario: async ({ client }) => {
       const say = async (what: string) => client.result(await client.start(ear.of("a").hear, what));

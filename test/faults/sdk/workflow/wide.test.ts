@@ -2,20 +2,20 @@
  * Runs that do thousands of things at once: more than one commit takes, and more than a state has selects.
  */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, object, process, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
+import { activity, Failure, object, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../../../sdk/cluster-fixture.js";
 
 useTestCluster();
 
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
-const row = process("row", { version: 1 }, (_, n: number) => Promise.resolve(n));
-const wide = <T>(run: (p: ProcessContext) => Promise<T>) => process<null, T>("wide", { version: 1 }, run);
+const row = workflow("row", { version: 1 }, (_, n: number) => Promise.resolve(n));
+const wide = <T>(run: (p: ProcessContext) => Promise<T>) => workflow<null, T>("wide", { version: 1 }, run);
 const countOf = async (type: string, status: "pending" | "cancelled" | "completed") =>
   (await cluster.client.listRuns({ type, counts: true, limit: 1 })).Counts?.[status];
 
 /** The worker dies when it has sent so many commits of the run. */
 function dyingWorker(definition: ReturnType<typeof wide>, commits: number) {
-  const worker = quietWorker({ processes: [definition] });
+  const worker = quietWorker({ workflows: [definition] });
   cluster.onRequest = ({ method, path }) => {
     if (method === "PATCH" && path.includes("wide") && --commits === -1) worker.kill();
   };
@@ -24,16 +24,16 @@ function dyingWorker(definition: ReturnType<typeof wide>, commits: number) {
 
 /** The children end while the parent has no worker. */
 async function withChildrenDone<T>(parent: ReturnType<typeof wide<T>>, ...children: Runnable[]) {
-  const first = quietWorker({ processes: [parent] });
+  const first = quietWorker({ workflows: [parent] });
   const started = await cluster.client.start(parent, null);
   await cluster.untilQuiescent();
   first.kill();
   const { Runs } = await cluster.client.listRuns({ type: "row", limit: 20 });
-  cluster.worker({ processes: children });
+  cluster.worker({ workflows: children });
   // On a busy machine, 1,100 rows take longer than `untilQuiescent` waits. These are spread over the queue.
   for (const { ID } of Runs) await cluster.client.getRun(ID, { until: "ended", wait: "10s" });
   await cluster.untilQuiescent();
-  quietWorker({ processes: [parent] });
+  quietWorker({ workflows: [parent] });
   return started;
 }
 
@@ -64,7 +64,7 @@ describe("children", () => {
       const { id } = await cluster.client.start(all, null);
       await until(isDead);
       expect(await countOf("row", "pending")).toBeLessThan(1100);
-      quietWorker({ processes: [all] });
+      quietWorker({ workflows: [all] });
       await cluster.advance("1m");
       const { Records } = await cluster.client.getTimeline(id, { order: "newest", limit: 5 });
       expect(Records.slice(-3).map(({ Kind }) => Kind)).toEqual(["undo", "step", "end"]);
@@ -83,7 +83,7 @@ describe("children", () => {
       }
       return closed;
     });
-    quietWorker({ processes: [all] });
+    quietWorker({ workflows: [all] });
     expect(await cluster.complete(cluster.client.result(await cluster.client.start(all, null)))).toBe(700);
     expect((await cluster.client.listChannels({ prefix: "door", limit: 1000 })).Channels).toHaveLength(701);
   });
@@ -91,7 +91,7 @@ describe("children", () => {
   test("a cancellation reaches all 1,100 activities", async () => {
     const task = activity<number, null>("rows", "book");
     const all = wide((p) => Promise.all(numbers(1100).map((n) => p.call(task, n))));
-    quietWorker({ processes: [all] });
+    quietWorker({ workflows: [all] });
     const { id } = await cluster.client.start(all, null);
     await cluster.untilQuiescent();
     await cluster.client.cancel(id);
@@ -108,7 +108,7 @@ describe("children", () => {
       await p.sleep("1s");
       return p.inbox("stop");
     });
-    quietWorker({ processes: [all] });
+    quietWorker({ workflows: [all] });
     const started = await cluster.client.start(all, null);
     await cluster.client.tell(started.id, "stop", "now");
     expect(await cluster.complete(cluster.client.result(started))).toBe("now");
@@ -118,12 +118,12 @@ describe("children", () => {
     const handlers = { add: (o: { state: number }, n: number) => (o.state = o.state === n ? n + 1 : -1) };
     const counter = object("counter", { version: 1 }, { initial: () => 0, handlers });
     const all = wide(async (p) => (await Promise.all(numbers(300).map((n) => p.call(counter.of("a").add, n)))).at(-1));
-    const started = await withChildrenDone(all, ...counter.processes);
+    const started = await withChildrenDone(all, ...counter.workflows);
     expect(await cluster.complete(cluster.client.result(started))).toBe(300);
   });
 
   test("results that are too large for one commit together are stored in several", async () => {
-    const page = process("page", { version: 1 }, () => Promise.resolve("x".repeat(200_000)));
+    const page = workflow("page", { version: 1 }, () => Promise.resolve("x".repeat(200_000)));
     const all = wide(async (p) => {
       const pages = await Promise.all(numbers(30).map(() => p.call(page, null)));
       await p.sleep("1s");
@@ -139,7 +139,7 @@ describe("steps", () => {
     const all = wide((p) => Promise.all(numbers(5000).map((n) => p.step("book", () => n))));
     let commits = 0;
     cluster.onRequest = ({ method }) => void (commits += Number(method === "PATCH"));
-    cluster.worker({ processes: [all] });
+    cluster.worker({ workflows: [all] });
     expect(await cluster.complete(cluster.client.result(await cluster.client.start(all, null)))).toEqual(numbers(5000));
     expect(commits).toBeLessThan(5);
   });
@@ -151,7 +151,7 @@ describe("steps", () => {
       await p.sleep("1s");
       return lists.flat().length;
     });
-    cluster.worker({ processes: [all] });
+    cluster.worker({ workflows: [all] });
     expect(await cluster.complete(cluster.client.result(await cluster.client.start(all, null)))).toBe(120_000);
   });
 
@@ -165,7 +165,7 @@ describe("steps", () => {
     const all = wide((p) =>
       Promise.allSettled(numbers(1100).map((n) => p.step("book", book(n), { retry }))).then(() => null),
     );
-    quietWorker({ processes: [all] });
+    quietWorker({ workflows: [all] });
     await cluster.complete(cluster.client.result(await cluster.client.start(all, null)));
     const pauses = [...times.values()].map(([first = 0, second = 0, third]) => third ?? second - first);
     expect(pauses).toHaveLength(1100);
@@ -180,12 +180,12 @@ describe("steps", () => {
       return isDead ? attempt : new Promise<number>(() => undefined);
     };
     const all = wide(async (p) => [...new Set(await Promise.all(numbers(5000).map(() => p.step("book", book))))]);
-    const first = quietWorker({ processes: [all] });
+    const first = quietWorker({ workflows: [all] });
     const started = await cluster.client.start(all, null);
     await until(() => keys.size === 5000);
     first.kill();
     isDead = true;
-    quietWorker({ processes: [all] });
+    quietWorker({ workflows: [all] });
     expect(await cluster.complete(cluster.client.result(started))).toEqual([2]);
     expect(keys.size).toBe(5000);
   });
@@ -200,12 +200,12 @@ describe("steps", () => {
       );
       return ends.filter(({ status }) => status === "rejected").length;
     });
-    const first = quietWorker({ processes: [all] });
+    const first = quietWorker({ workflows: [all] });
     const started = await cluster.client.start(all, null);
     await until(() => ran.length === 1000);
     first.kill();
     isDead = true;
-    quietWorker({ processes: [all] });
+    quietWorker({ workflows: [all] });
     expect(await cluster.complete(cluster.client.result(started))).toBe(1000);
     expect(ran).toEqual(numbers(1500));
   });

@@ -5,7 +5,7 @@ import { MockLanguageModelV4 } from "ai/test";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { activityTool, runAgent, stepOf } from "../../../../sdk/ai.js";
-import { activity, implement, process, type Interceptor } from "../../../../sdk/sdk.js";
+import { activity, implement, workflow, type Interceptor } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { chunksOf, partsOf } from "../fixture.js";
 import { call, say, scripted } from "../script.js";
@@ -39,7 +39,7 @@ test("no finished call is repeated, and the chunks give the right message", asyn
     scan: activityTool(scan, { inputSchema }),
     refund: tool({ inputSchema, execute: (_, options) => (now.keys.add(stepOf(options).idempotencyKey), "paid") }),
   };
-  const support = process("support", { version: 1 }, (p) =>
+  const support = workflow("support", { version: 1 }, (p) =>
     runAgent(p, { model, prompt: "Refund 17", tools, toolApproval: { refund: "user-approval" } }),
   );
   const watcher: Interceptor = {
@@ -79,7 +79,7 @@ test("no finished call is repeated, and the chunks give the right message", asyn
 test("a cancellation at any write ends the message once", async () => {
   const model = scripted([call("a", "lookup")], say("Booked."));
   const tools = { lookup: tool({ inputSchema, execute: () => "found" }) };
-  const support = process("support", { version: 1 }, (p) => runAgent(p, { model, prompt: "Book", tools }));
+  const support = workflow("support", { version: 1 }, (p) => runAgent(p, { model, prompt: "Book", tools }));
   await explore(support, {
     ...{ runs: 4, cancel: true },
     scenario: async ({ client }) => {

@@ -3,7 +3,7 @@ import type { ModelMessage } from "ai";
 import { expect, onTestFinished, test } from "vitest";
 import type { PatchBody } from "../../../../protocol/requests.js";
 import { runAgent } from "../../../../sdk/ai.js";
-import { process } from "../../../../sdk/sdk.js";
+import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { say, scripted } from "../script.js";
 
@@ -11,7 +11,7 @@ const turns = 200;
 
 test("a late turn writes about as much as an early one", async () => {
   const model = scripted(say(...Array.from({ length: 50 }, (_, n) => `word${n} `)));
-  const chat = process("chat", { version: 1 }, (p) =>
+  const chat = workflow("chat", { version: 1 }, (p) =>
     p.loop([] as ModelMessage[], async (history, p) => {
       const messages: ModelMessage[] = [...history, { role: "user", content: await p.inbox<string>("user") }];
       return [...messages, ...(await runAgent(p, { model, messages })).messages];
@@ -19,7 +19,7 @@ test("a late turn writes about as much as an early one", async () => {
   );
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
-  cluster.worker({ processes: [chat] });
+  cluster.worker({ workflows: [chat] });
   const { id } = await cluster.client.start(chat);
   await cluster.untilQuiescent();
   const written: number[] = [];
@@ -47,14 +47,14 @@ test("a late turn writes about as much as an early one", async () => {
 });
 
 test("a worker writes a long prompt once, however many words follow", async () => {
-  const answer = process("answer", { version: 1 }, (p, prompt: string) =>
+  const answer = workflow("answer", { version: 1 }, (p, prompt: string) =>
     p.step("ask", async (step) => {
       for (let n = 0; n < 200; n++) await step.publish("words", prompt.slice(0, 5));
     }),
   );
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
-  cluster.worker({ processes: [answer] });
+  cluster.worker({ workflows: [answer] });
   async function bytesFor(length: number): Promise<number> {
     let bytes = 0;
     cluster.onRequest = ({ worker, body = "" }) => void (bytes += worker ? body.length : 0);

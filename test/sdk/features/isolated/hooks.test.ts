@@ -4,7 +4,7 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@
 import { expect, test } from "vitest";
 import { tracing } from "../../../../sdk/otel.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, Failure, implement, object, process, type Interceptor } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, object, workflow, type Interceptor } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
@@ -21,12 +21,12 @@ const stock = object(
   { version: 1 },
   { initial: () => 0, handlers: { take: (o) => o.step("count", ({ headers }) => headers["tenant"]) } },
 );
-const ship = process("ship", { version: 1 }, (p) => p.call(stock.of("tea").take));
-const order = process("order", { version: 1 }, async (p) => {
+const ship = workflow("ship", { version: 1 }, (p) => p.call(stock.of("tea").take));
+const order = workflow("order", { version: 1 }, async (p) => {
   const { headers } = await p.select({ go: p.inbox("go") });
   return [headers["tenant"], await p.call(charge), await p.spawn(ship).result];
 });
-const workflows = [order, ship, ...stock.processes];
+const workflows = [order, ship, ...stock.workflows];
 const interceptors = [tracing()];
 
 async function buy(own: TestCluster, tenant: string) {
@@ -64,7 +64,7 @@ const tree = [
 ];
 
 test("each order has one trace, and replays add nothing to it", async () => {
-  quietWorker({ processes: workflows, activities, interceptors });
+  quietWorker({ workflows, activities, interceptors });
   for (const tenant of ["甲", "b"]) expect(await buy(cluster, tenant)).toEqual(tree);
 });
 
@@ -110,7 +110,7 @@ test("the requests of a worker have no spans, and those of its steps have", asyn
 test("the requests with which a worker declares its limits have no spans", async () => {
   exporter.reset();
   cluster.onRequest = ({ worker }) => void (worker && tracer.startSpan("request of the worker").end());
-  quietWorker({ processes: [process("one", { version: 1, concurrency: 1 }, () => Promise.resolve())], interceptors });
+  quietWorker({ workflows: [workflow("one", { version: 1, concurrency: 1 }, () => Promise.resolve())], interceptors });
   await cluster.untilQuiescent();
   expect(await cluster.client.listDefinitions()).toMatchObject([{ Type: "one" }]);
   expect(spanNames()).toEqual([]);
@@ -118,8 +118,8 @@ test("the requests with which a worker declares its limits have no spans", async
 
 test("each time of a schedule leaves one trace, that of its run", async () => {
   exporter.reset();
-  const report = process("report", { version: 1 }, () => Promise.resolve());
-  quietWorker({ processes: [report, ...scheduler.processes], interceptors });
+  const report = workflow("report", { version: 1 }, () => Promise.resolve());
+  quietWorker({ workflows: [report, ...scheduler.workflows], interceptors });
   await schedules(cluster.newClient({ interceptors })).set("hourly", report, null, { every: "1h" });
   await cluster.advance("2h");
   expect(spanNames()).toEqual(["process report", "end report", "process report", "end report"]);

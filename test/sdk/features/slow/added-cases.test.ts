@@ -1,6 +1,6 @@
 /** A new version adds a case to the select at which a run stands. */
 import { describe, expect, test } from "vitest";
-import { process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import type { Cases } from "../../../../sdk/values/cases.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -20,7 +20,7 @@ function deploy(version: number, cases: CasesOf, isMoving = version > 1) {
       if (tag !== "plan") return seen.join(", ");
     }
   };
-  return quietWorker({ processes: [process("job", { version, ...(isMoving && { migrate: true }) }, code)] });
+  return quietWorker({ workflows: [workflow("job", { version, ...(isMoving && { migrate: true }) }, code)] });
 }
 
 /** Version 1 reads a signal after a minute, and then waits for five. */

@@ -6,11 +6,11 @@ import {
   encrypted,
   Failure,
   flow,
-  flowProcesses,
+  flowWorkflows,
   flows,
   implement,
   object,
-  process,
+  workflow,
   step,
   type ProcessContext,
   type ProcessOptions,
@@ -73,14 +73,14 @@ test("a retry continues a loop in a thread of the iteration that failed", async 
   expect(ran).toEqual(["b2"]);
 });
 
-const child = process("child", { version: 1 }, (p, n: number) => p.step("pay", () => (bank(), n)));
+const child = workflow("child", { version: 1 }, (p, n: number) => p.step("pay", () => (bank(), n)));
 const fanOut: Code = (p) => Promise.all([1, 2, 3].map((n) => p.call(child, n)));
 
 test.for<[string, Code]>([
   ["at the top", fanOut],
   ["in a loop", (p) => p.loop(0, async (_, p) => p.done(await fanOut(p)))],
 ])("one retry continues all calls that failed side by side, %s", async ([, code]) => {
-  quietWorker({ processes: [child] });
+  quietWorker({ workflows: [child] });
   await fail(code);
   expect(await retried()).toEqual([1, 2, 3]);
   expect(await listOf(cluster.client.states({ type: "child" }))).toHaveLength(3);
@@ -99,19 +99,19 @@ test("a message that was sent while a step failed is not sent again", async () =
 });
 
 test.for(["loses a select", "is stopped by a failure"])("a thread that %s leaves its message", async (how) => {
-  const main = process("test", { version: 1 }, async (p) => {
+  const main = workflow("test", { version: 1 }, async (p) => {
     const thread = p.go((p) => p.inbox("in"));
     if (how === "loses a select") await p.select({ thread, late: p.after("1s") });
     else return [await p.sleep("1s").then(() => (bank(), thread)), await p.inbox("in")];
     return [await p.inbox("in"), await p.inbox("in")];
   });
-  const first = quietWorker({ processes: [main] });
+  const first = quietWorker({ workflows: [main] });
   await cluster.client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
   first.kill();
   await cluster.advance("2s");
   for (const n of [1, 2, 3]) await cluster.client.tell("test/1", "in", n);
-  quietWorker({ processes: [main] });
+  quietWorker({ workflows: [main] });
   expect(await result().catch(retried)).toEqual([1, 2]);
 });
 
@@ -169,31 +169,31 @@ test.for<[string, Code]>([
   ["loop", (p) => p.loop(0, async (_, p) => p.done(await stray(p)))],
 ])("an error of a thread in a %s of a handler fails the message, not the object", async ([, pay]) => {
   const account = object("account", { version: 1 }, { initial: () => 0, handlers: { pay, read: (o) => o.state } });
-  quietWorker({ processes: account.processes });
+  quietWorker({ workflows: account.workflows });
   await expect(result((await cluster.client.start(account.of("a").pay)).id)).rejects.toThrow("the bank is down");
   expect(await result((await cluster.client.start(account.of("a").read)).id)).toBe(0);
 });
 
-const job = (concurrency: number) => process("job", { version: 1, concurrency }, (p) => p.sleep("1m"));
+const job = (concurrency: number) => workflow("job", { version: 1, concurrency }, (p) => p.sleep("1m"));
 
 test("runs that wait for a limit still pass when the limit is lifted", async () => {
-  const old = quietWorker({ processes: [job(1)] });
+  const old = quietWorker({ workflows: [job(1)] });
   for (const id of ["1", "2"]) await cluster.client.start(job(1), null, { id });
   await cluster.untilQuiescent();
   old.kill();
-  quietWorker({ processes: [job(Infinity)] });
+  quietWorker({ workflows: [job(Infinity)] });
   await expect(result("job/2")).resolves.toBeUndefined();
 });
 
 test("all features in a namespace, with a codec; only limits and definitions stay after the retention time", async () => {
   const own = { namespace: "shop", codec: encrypted(new Uint8Array(16)) };
   const [client, name] = [cluster.newClient(own), "很长的名字 /".repeat(10)];
-  const main = process("main", { version: 1, concurrency: 1, rate: "1/s", priority: 2 }, async (p) => {
+  const main = workflow("main", { version: 1, concurrency: 1, rate: "1/s", priority: 2 }, async (p) => {
     const got = [await p.inbox(name), await p.inbox(name)];
     await p.step("show", (step) => step.publish(name, got));
     await p.call(child, 1);
   });
-  quietWorker({ processes: [main, child], ...own });
+  quietWorker({ workflows: [main, child], ...own });
   for (const round of ["first", "second"]) {
     isDown = true;
     const { id } = await client.start(main, null, { id: "订单 1", ifEnded: "restart" });
@@ -212,8 +212,8 @@ test("all features in a namespace, with a codec; only limits and definitions sta
 });
 
 test("a queued run of a schedule starts when the run before it is deleted", async () => {
-  const report = process("report", { version: 1 }, (p) => p.recv("never"));
-  quietWorker({ processes: [report, ...scheduler.processes] });
+  const report = workflow("report", { version: 1 }, (p) => p.recv("never"));
+  quietWorker({ workflows: [report, ...scheduler.workflows] });
   const plans = schedules(cluster.client);
   await plans.set("daily", report, null, { every: "1 day", overlap: "queue" });
   const [first = ""] = [await plans.trigger("daily"), await plans.trigger("daily")];
@@ -224,7 +224,7 @@ test("a queued run of a schedule starts when the run before it is deleted", asyn
 
 test.for([undefined, "pay"])("a retry with new code migrates input and carry once, from %s", async (from) => {
   const instalments = (options: ProcessOptions<number>) =>
-    process<number, number>("test", options, (p, amount) =>
+    workflow<number, number>("test", options, (p, amount) =>
       p.loop(0, async (paid, p) => {
         await p.sleep("1s");
         await p.step("pay", () => void (ran.push(`${paid}+${amount}`), paid > 0 && bank()));
@@ -236,12 +236,12 @@ test.for([undefined, "pay"])("a retry with new code migrates input and carry onc
     version: 2,
     migrate: ({ input, carry }) => ({ input: Number(input) * 100, carry: Number(carry) * 100 }),
   });
-  const old = quietWorker({ processes: [inEuros] });
+  const old = quietWorker({ workflows: [inEuros] });
   await cluster.client.start(inEuros, 5, { id: "1" });
   await failureOf(result());
   old.kill();
 
-  quietWorker({ processes: [inCents] });
+  quietWorker({ workflows: [inCents] });
   [isDown, ran] = [false, []];
   await cluster.client.retry("test/1", from ? { from } : {});
   expect(await result()).toBe(1500);
@@ -259,7 +259,7 @@ test("flows with the same ID stay in their namespaces, also while they are undon
         () => (ran.push(`${namespace} ${one.activity}`), one === pay && namespace === "bank" && bank(), ""),
       ),
     );
-    quietWorker({ processes: flowProcesses(), activities, namespace });
+    quietWorker({ workflows: flowWorkflows(), activities, namespace });
     const client = cluster.newClient({ namespace });
     const id = await flows(client).execute(trip, null, { id: "1" });
     return client.result(id).then(

@@ -1,6 +1,6 @@
 /** Messages to a process, and waits for its variables. */
 import { expect, test } from "vitest";
-import { channel, encrypted, process, type StandardSchema } from "../../../../sdk/sdk.js";
+import { channel, encrypted, workflow, type StandardSchema } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -9,7 +9,7 @@ useTestCluster();
 const validate = (value: unknown) => (typeof value === "number" ? { value } : { issues: [{ message: "no number" }] });
 const number: StandardSchema<number> = { "~standard": { version: 1, vendor: "test", validate } };
 const votes = channel("投 票", number);
-const poll = process("poll", { version: 1 }, async (p) => {
+const poll = workflow("poll", { version: 1 }, async (p) => {
   const first = await p.inbox(votes);
   p.vars["first"] = first;
   const r = await p.select({ vote: p.inbox(votes), late: p.after("1h") });
@@ -23,13 +23,13 @@ test("W43 messages wait in order without a worker, encrypted, and a repeated one
   const { id } = await client.start(poll);
   for (const n of [1, 1, 2]) await client.tell(id, votes, n, { requestId: `vote-${n}` });
   expect(JSON.stringify(await client.listValues(`${id}/~in/投 票`))).toContain("aes-gcm");
-  quietWorker({ processes: [poll], codec });
+  quietWorker({ workflows: [poll], codec });
   expect(await client.result(id)).toEqual([1, 2]);
 });
 
 test("W43 the sender learns what is wrong, and a new run finds no old messages", async () => {
   const { client } = cluster;
-  quietWorker({ processes: [poll] });
+  quietWorker({ workflows: [poll] });
   expect(await codeOf(client.tell("poll/1", votes, 1))).toBe("not_found");
   await client.start(poll, null, { id: "1", startAt: cluster.time.now() + 1000 });
   expect(await codeOf(client.tell("poll/1", votes, "x" as never))).toBe("invalid_value");
@@ -43,7 +43,7 @@ test("W43 the sender learns what is wrong, and a new run finds no old messages",
 
 test("a wait for variables ends with its time, or with the process", async () => {
   const { client } = cluster;
-  quietWorker({ processes: [poll] });
+  quietWorker({ workflows: [poll] });
   const { id } = await client.start(poll);
   const until = () => false;
   const late = codeOf(client.vars(id, { until, wait: "2m" }));
@@ -55,7 +55,7 @@ test("a wait for variables ends with its time, or with the process", async () =>
 });
 
 test("a crash at any write delivers each message once", async () => {
-  const voter = process("voter", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
+  const voter = workflow("voter", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
   await explore([poll, voter], {
     runs: 5,
     scenario: async ({ client }) => {
@@ -69,12 +69,12 @@ test("a crash at any write delivers each message once", async () => {
   });
 });
 
-const early = process("early", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
-const slow = process("slow", { version: 1 }, async (p) => {
+const early = workflow("early", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
+const slow = workflow("slow", { version: 1 }, async (p) => {
   await p.sleep("30 days");
   return (await p.select({ vote: p.inbox(votes), none: p.after("1s") })).tag;
 });
-const parent = process("parent", { version: 1 }, (p) => p.call(slow, null, { id: "1" }));
+const parent = workflow("parent", { version: 1 }, (p) => p.call(slow, null, { id: "1" }));
 
 test.for([
   ["reaches a run that starts within the retention time, however late that reads it", ["6 days"], slow, "vote"],
@@ -83,7 +83,7 @@ test.for([
   ["is deleted after the retention time", ["8 days"], slow, "none"],
 ] as const)("a signal for no run %s", async ([, pauses, started, expected]) => {
   const { client } = cluster;
-  quietWorker({ processes: [early, slow, parent] });
+  quietWorker({ workflows: [early, slow, parent] });
   for (const pause of pauses) {
     // The signal does not depend on its sender.
     const { id } = await client.start(early, "slow/1");
@@ -98,7 +98,7 @@ test.for([
 
 test("more senders than a channel has owners signal a run before its start", async () => {
   const { client } = cluster;
-  quietWorker({ processes: [early, poll] });
+  quietWorker({ workflows: [early, poll] });
   const senders = await Promise.all(Array.from({ length: 110 }, () => client.start(early, "poll/1")));
   await cluster.complete(Promise.all(senders.map((one) => client.result(one))));
   expect(await cluster.complete(client.result(await client.start(poll, null, { id: "1" })))).toEqual([1, 1]);

@@ -1,6 +1,6 @@
 /** Limits, priorities and scopes while workers die. */
 import { expect, test } from "vitest";
-import { activity, implement, process } from "../../../../sdk/sdk.js";
+import { activity, implement, workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { failureOf, until } from "../../cluster-fixture.js";
 import { jobWith } from "../job.js";
@@ -46,7 +46,7 @@ test("a crash at any write keeps the limits of activities, and loses no permit",
 
 test("a scope cancels what it started, with a crash at any write", async () => {
   const job = jobWith({});
-  const main = process("main", { version: 1 }, async (p) => {
+  const main = workflow("main", { version: 1 }, async (p) => {
     await p.scope((p) => Promise.resolve(p.spawn(job, "", { id: "kept" }).id));
     await p
       .scope((p) => (p.spawn(job, "", { id: "spawned" }), p.call(job, "", { id: "called" })), { timeout: "10s" })
@@ -72,18 +72,18 @@ test.for([
   const own = createTestCluster();
   onTestFinished(() => own.close());
   const did: string[] = [];
-  const order = process("order", { version: 1, concurrency: 1 }, async (p) => {
+  const order = workflow("order", { version: 1, concurrency: 1 }, async (p) => {
     if (p.info.key === "next") return p.sleep("1h");
     p.defer(() => p.step("refund", () => void did.push("refund")));
     await p.step("charge", () => (did.length === 0 ? new Promise(() => did.push("charge")) : null));
   });
-  const first = own.worker({ processes: [order], warn: () => undefined, grace: 0 });
+  const first = own.worker({ workflows: [order], warn: () => undefined, grace: 0 });
   const { id } = await own.client.start(order, null, { id: "first" });
   await until(() => did.length > 0);
   await own.client.start(order, null, { id: "next" });
   await first[end]();
   await own.client.cancel(id);
-  own.worker({ processes: [order] });
+  own.worker({ workflows: [order] });
   await own.advance("2m");
   expect([(await own.client.getRun(id)).Status, did]).toEqual(["cancelled", ["charge", "refund"]]);
 });

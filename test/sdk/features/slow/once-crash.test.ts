@@ -5,7 +5,7 @@
 import { env } from "node:process";
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, Failure, implement, process, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
 import { chanceOf } from "../../../../src/testing/plan.js";
 import { seedsFrom } from "../../../seeds.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -41,8 +41,8 @@ function shop(below: (end: number) => number) {
   const step = (p: ProcessContext, id: string, name: string, options = {}) =>
     p.step(name, (context) => act(id, name, context), options);
   const notify = activity<string>("mail", "notify", once);
-  const shipping = process("shipping", { version: 1 }, (p, id: string) => step(p, id, "ship"));
-  const main = process<number>("order", { version: 1 }, async (p) => {
+  const shipping = workflow("shipping", { version: 1 }, (p, id: string) => step(p, id, "ship"));
+  const main = workflow<number>("order", { version: 1 }, async (p) => {
     const { id } = p.info;
     await step(p, id, "coupon").catch((error: Failure) => {
       if (error.code !== "coupon") throw error;
@@ -53,7 +53,7 @@ function shop(below: (end: number) => number) {
     await p.call(shipping, id);
   });
   const activities = [implement(notify, (id, context) => act(id, "notify", context))];
-  return { begun, mended, main, code: { processes: [main, shipping, ...scheduler.processes], activities } };
+  return { begun, mended, main, code: { workflows: [main, shipping, ...scheduler.workflows], activities } };
 }
 
 test.for(seeds)("seed %i", async (seed) => {

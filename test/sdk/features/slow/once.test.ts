@@ -1,6 +1,6 @@
 /** What must happen once happens once: steps across a release of their run, retries, and signals at the end of a run. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, process } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
 import type { ProcessContext, StepContext, StepOptions } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
@@ -24,8 +24,8 @@ describe("a step that has begun", () => {
   const endOf = (id: string) => cluster.complete(cluster.client.result(id)).catch(({ code }: Failure) => code);
 
   async function begin(code: Code) {
-    const main = process("main", { version: 1 }, code);
-    const start = () => quietWorker({ processes: [main], activities, grace: 0 });
+    const main = workflow("main", { version: 1 }, code);
+    const start = () => quietWorker({ workflows: [main], activities, grace: 0 });
     const first = start();
     const { id } = await cluster.client.start(main);
     await until(() => ran.length > 0);
@@ -66,8 +66,8 @@ describe("a step that has begun", () => {
 
     ran = [];
     const bug: Code = (p) => p.step("other", () => 1).then(() => isDown && (null as unknown as [0])[0]);
-    const buggy = process("buggy", { version: 1 }, beside(options, bug));
-    quietWorker({ processes: [buggy] });
+    const buggy = workflow("buggy", { version: 1 }, beside(options, bug));
+    quietWorker({ workflows: [buggy] });
     const started = await cluster.client.start(buggy);
     await cluster.untilQuiescent();
     isDown = false;
@@ -92,7 +92,7 @@ describe("a retry", () => {
     throw new Failure(message, hasCause ? { cause } : {});
   };
   const mail = (p: ProcessContext) => (error: unknown) => step(p, "mail").then(() => wrap("not found", true)(error));
-  const child = process("child", { version: 1 }, (p, wait: string) => p.sleep(wait).then(() => step(p, "ship", "no")));
+  const child = workflow("child", { version: 1 }, (p, wait: string) => p.sleep(wait).then(() => step(p, "ship", "no")));
   const children = (id: string) => (p: ProcessContext) =>
     Promise.all([p.call(child, "1s", { id: "a" }), p.call(child, "2s", { id })]);
 
@@ -134,8 +134,8 @@ describe("a retry", () => {
     ["a child named x | y", children("x | y"), "ship ship"],
     ["a child named like a case", (p) => p.call(child, "1s", { id: "x | time" }), "ship"],
   ])("repeats only what has failed: %s", async ([, code, again]) => {
-    const main = process("main", { version: 1 }, code);
-    quietWorker({ processes: [main, child] });
+    const main = workflow("main", { version: 1 }, code);
+    quietWorker({ workflows: [main, child] });
     const { id } = await cluster.client.start(main);
     await cluster.advance("1m");
     [isDown, ran] = [false, []];
@@ -145,8 +145,8 @@ describe("a retry", () => {
   });
 
   test.for([{}, { from: "end" }])("with %j repeats no failure that the code has caught", async (options) => {
-    const main = process("main", { version: 1 }, (p) => pay(p).then(wrap("not found", false)));
-    quietWorker({ processes: [main] });
+    const main = workflow("main", { version: 1 }, (p) => pay(p).then(wrap("not found", false)));
+    quietWorker({ workflows: [main] });
     const { id } = await cluster.client.start(main);
     await failureOf(cluster.client.result(id));
     [isDown, ran] = [false, []];
@@ -157,18 +157,18 @@ describe("a retry", () => {
 
 describe("a signal that comes as the run ends", () => {
   const session = (timer: "after" | "idle") =>
-    process("session", { version: 1 }, async (p) => {
+    workflow("session", { version: 1 }, async (p) => {
       for (;;) {
         const r = await p.select({ edit: p.inbox<string>("edit"), quiet: p[timer]("5s") });
         if (r.tag === "quiet") return;
         await p.step("save", () => void ran.push(r.value));
       }
     });
-  const inThread = process("session", { version: 1 }, async (p) => {
+  const inThread = workflow("session", { version: 1 }, async (p) => {
     void p.go((p) => p.inbox("edit"));
     await p.sleep("5s");
   });
-  const deaf = process("session", { version: 1 }, (p) => p.sleep("5s"));
+  const deaf = workflow("session", { version: 1 }, (p) => p.sleep("5s"));
   const warning = "process session/1 (version 1) has ended with unread signals: 1 in inbox edit";
 
   test.for([
@@ -179,7 +179,7 @@ describe("a signal that comes as the run ends", () => {
   ] as const)("%s", async ([, definition, read, warnings], { onTestFinished }) => {
     for (const moment of ["before the worker has the run", "before the end is stored"]) {
       const lines: string[] = [];
-      const worker = quietWorker({ processes: [definition], warn: (line) => lines.push(line) });
+      const worker = quietWorker({ workflows: [definition], warn: (line) => lines.push(line) });
       onTestFinished(() => worker.kill());
       const { id } = await cluster.client.start(definition, null, { id: "1", ifEnded: "restart" });
       const tell = () => cluster.client.tell(id, "edit", "late");

@@ -1,6 +1,6 @@
 /** Runs whose compensation has failed: how they are found, and what a retry does with them. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -33,8 +33,8 @@ const saga =
     p.defer(() => step(p, "mail"));
     await last(p);
   };
-const payment = process("payment", { version: 1 }, saga());
-const bank = process("bank", { version: 1 }, refund);
+const payment = workflow("payment", { version: 1 }, saga());
+const bank = workflow("bank", { version: 1 }, refund);
 
 async function end(id = "main/1"): Promise<string> {
   const { message } = await failureOf(cluster.complete(cluster.client.result(id)));
@@ -43,8 +43,8 @@ async function end(id = "main/1"): Promise<string> {
 }
 
 async function begin(code: Code, id = "1") {
-  const main = process("main", { version: 1 }, code);
-  const worker = quietWorker({ processes: [main, payment, bank], activities });
+  const main = workflow("main", { version: 1 }, code);
+  const worker = quietWorker({ workflows: [main, payment, bank], activities });
   await cluster.client.start(main, null, { id, timeout: "1 day" });
   await cluster.untilQuiescent();
   return worker;
@@ -144,7 +144,7 @@ test("a compensation that has thrown runs in the corrected code", async () => {
   expect(await idsOf("owed")).toEqual(["main/1"]);
   await worker.stop();
   down.clear();
-  quietWorker({ processes: [process("main", { version: 1 }, saga())] });
+  quietWorker({ workflows: [workflow("main", { version: 1 }, saga())] });
   expect([await retried(), await end()]).toEqual(["refund", "ship is down"]);
 });
 
@@ -165,13 +165,13 @@ describe.for([1, 2])("other code in version %i", (version) => {
     await (await begin(order(refund))).stop();
     [down, ran] = [new Set(), []];
     const other = quietWorker({
-      processes: [process("main", { version, ...(version > 1 && { migrate: () => ({}) }) }, code)],
+      workflows: [workflow("main", { version, ...(version > 1 && { migrate: () => ({}) }) }, code)],
     });
     await cluster.client.retry("main/1");
     await cluster.untilQuiescent();
     expect([(await cluster.client.getRun("main/1")).Problem?.Code, ran]).toEqual(["code_changed", []]);
     await other.stop();
-    quietWorker({ processes: [process("main", { version: 1 }, order(refund))] });
+    quietWorker({ workflows: [workflow("main", { version: 1 }, order(refund))] });
     await cluster.client.resumeState("main/1");
     expect([await end(), ran, keys.get("refund")?.size]).toEqual(["not allowed", ["refund"], 1]);
   });
@@ -205,8 +205,8 @@ test("a list of cancelled runs has those that owe too, on any page", async () =>
 
 test("a codec hides the error, but not that the run owes", async () => {
   const codec = encrypted(new Uint8Array(16));
-  const [main, client] = [process("main", { version: 1 }, saga()), cluster.newClient({ codec })];
-  quietWorker({ processes: [main], codec });
+  const [main, client] = [workflow("main", { version: 1 }, saga()), cluster.newClient({ codec })];
+  quietWorker({ workflows: [main], codec });
   await client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
   expect([await idsOf("owed"), await findings()]).toEqual([["main/1"], ["owed main/1"]]);
@@ -232,7 +232,7 @@ describe("the retry of a parent", () => {
     ["has undone its own work", saga(() => Promise.resolve(), pay)],
     ["has waited for a child that was cancelled", (p) => p.call(waiter, null)],
   ])("is refused if it %s, until the child is retried", async ([, code]) => {
-    quietWorker({ processes: [waiter] });
+    quietWorker({ workflows: [waiter] });
     await begin(code);
     await cluster.client.changeRuns("cancel", { type: "waiter" });
     await end();
@@ -242,7 +242,7 @@ describe("the retry of a parent", () => {
     expect(await retried(child)).toBe("refund");
     expect(await retried()).toContain("charge");
   });
-  const waiter = process("waiter", { version: 1 }, saga(refund, forEver));
+  const waiter = workflow("waiter", { version: 1 }, saga(refund, forEver));
 });
 
 test("a retry that repeats nothing warns, and names the step for from", async () => {

@@ -1,7 +1,7 @@
 /** Labels, priority and the namespace on their way from options to the service. */
 import { expect, test } from "vitest";
 import type { PutBody } from "../../../../sdk/client.js";
-import { activity, Failure, implement, process, serve, worker } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, serve, worker } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, useTestCluster } from "../../cluster-fixture.js";
 
@@ -11,7 +11,7 @@ const namespace = "shop";
 
 test("a crash at any write keeps them", async () => {
   const work = activity("queue", "work", { priority: 3, rate: "1/s" });
-  const main = process("main", { version: 1 }, (p) => p.call(work, null, { id: "1", labels: { part: "二" } }));
+  const main = workflow("main", { version: 1 }, (p) => p.call(work, null, { id: "1", labels: { part: "二" } }));
   await explore(main, {
     namespace,
     activities: [implement(work, () => undefined)],
@@ -26,12 +26,12 @@ test("a crash at any write keeps them", async () => {
 });
 
 test("a handler without endpoints answers in its namespace, and refuses others", async () => {
-  const main = process("main", { version: 1 }, (p) => Promise.reject(new Failure(p.info.id)));
+  const main = workflow("main", { version: 1 }, (p) => Promise.reject(new Failure(p.info.id)));
   const client = cluster.newClient({ namespace });
   await client.start(main, null, { id: "1" });
   const [state] = await cluster.client.poll({ prefix: "shop:" });
   const call = (namespace: string) =>
-    serve({ processes: [main], namespace, unsigned: true, warn: () => undefined })(
+    serve({ workflows: [main], namespace, unsigned: true, warn: () => undefined })(
       new Request("http://app", { method: "POST", body: JSON.stringify(state) }),
     );
   expect((await call("other")).status).toBe(400);

@@ -1,7 +1,7 @@
 /** Failed runs: what a retry does again, and what it does not. */
 import { beforeEach, expect, test } from "vitest";
 import type { RetryRunOptions } from "../../../../sdk/client.js";
-import { activity, encrypted, Failure, implement, object, process, replay } from "../../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, object, workflow, replay } from "../../../../sdk/sdk.js";
 import type { ProcessContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -30,12 +30,12 @@ const activities = [
   implement(task, (name, a) => act(name, a.idempotencyKey)),
   implement(slow, (_, a) => (isDown ? a.pending() : void ran.push("slow"))),
 ];
-const child = process("child", { version: 1 }, (p) => steps(p, "inner", "bank"));
+const child = workflow("child", { version: 1 }, (p) => steps(p, "inner", "bank"));
 const account = object("account", { version: 1 }, { initial: () => 0, handlers: { pay: (o) => step(o, "bank") } });
 
 async function fail(code: Code) {
-  const main = process("main", { version: 1 }, code);
-  quietWorker({ processes: [main, child, ...account.processes], activities });
+  const main = workflow("main", { version: 1 }, code);
+  quietWorker({ workflows: [main, child, ...account.workflows], activities });
   await cluster.client.start(main, null, { id: "1", timeout: "1 day" });
   await expect(cluster.complete(cluster.client.result("main/1"))).rejects.toThrow(Failure);
   await cluster.untilQuiescent();
@@ -143,13 +143,13 @@ test("after an undo it begins at the first step with new keys, and keeps what it
 
 test("a rejected promise is open again, and so is the cancellation", async () => {
   const { client } = cluster;
-  const main = process("main", { version: 1 }, async (p) => {
+  const main = workflow("main", { version: 1 }, async (p) => {
     const one = p.promise();
     p.vars["id"] = one.id;
     await one;
     await p.sleep("1h");
   });
-  quietWorker({ processes: [main] });
+  quietWorker({ workflows: [main] });
   const { id } = await client.start(main);
   const promise = (await client.vars<{ id: string }>(id, { until: (vars) => vars.id })).id;
   await client.reject(promise, new Error("no"));
@@ -165,7 +165,7 @@ test("a rejected promise is open again, and so is the cancellation", async () =>
 test("many, with a codec, by two clients at once", async () => {
   const codec = encrypted(new Uint8Array(16));
   const client = cluster.newClient({ codec });
-  quietWorker({ processes: [child], codec });
+  quietWorker({ workflows: [child], codec });
   const ids = ["甲", "a b", "c"];
   for (const id of ids) await failureOf(client.result(await client.start(child, null, { id })));
   [isDown, ran] = [false, []];
@@ -176,8 +176,8 @@ test("many, with a codec, by two clients at once", async () => {
 
 test("a used ID starts again on purpose, once, and not while it runs", async () => {
   const { client } = cluster;
-  const echo = process("echo", { version: 1 }, (p, n: number) => p.sleep("1s").then(() => n));
-  cluster.worker({ processes: [echo] });
+  const echo = workflow("echo", { version: 1 }, (p, n: number) => p.sleep("1s").then(() => n));
+  cluster.worker({ workflows: [echo] });
   const start = async (n: number) => (await client.start(echo, n, { id: "1", ifEnded: "restart" })).created;
   expect([await start(1), await start(2)]).toEqual([true, false]);
   await client.cancel("echo/1");
@@ -187,7 +187,7 @@ test("a used ID starts again on purpose, once, and not while it runs", async () 
 });
 
 test("a crash at any write", async () => {
-  const main = process("main", { version: 1 }, (p) => step(p, "a").then(() => p.call(child)));
+  const main = workflow("main", { version: 1 }, (p) => step(p, "a").then(() => p.call(child)));
   await explore([main, child], {
     runs: 5,
     scenario: async ({ client }) => {
@@ -208,7 +208,7 @@ test.each([
   { order: ["fail", "send"], options: { from: "begin" }, sent: ["first", "second"] },
 ])("another thread sends in the hand-out of the failure: $order, $options", async ({ order, options, sent }) => {
   const { client } = cluster;
-  const main = process("main", { version: 1 }, async (p) => {
+  const main = workflow("main", { version: 1 }, async (p) => {
     await step(p, "begin");
     const first = p.go(async (p) => void (await p.send("out", "first")));
     await p.select({ go: p.recv("go") });
@@ -216,7 +216,7 @@ test.each([
     await p.send("out", "second");
     await first;
   });
-  quietWorker({ processes: [main] });
+  quietWorker({ workflows: [main] });
   await client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
   await client.pauseState("main/1");

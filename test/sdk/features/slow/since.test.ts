@@ -1,6 +1,6 @@
 /** `migrate: true` moves open runs to new code, and `p.since` keeps the old way for those that had passed it. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, process, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -28,8 +28,8 @@ async function order(p: ProcessContext, isNew: () => boolean): Promise<string> {
 const [oldWay, newWay] = ["ship", "screen,dispatch"];
 
 function versionsOf(code: typeof order) {
-  const later = (version: number) => process("order", { version, migrate: true }, (p) => code(p, () => p.since(2)));
-  return [process("order", { version: 1 }, (p) => code(p, () => false)), later(2), later(3)] as const;
+  const later = (version: number) => workflow("order", { version, migrate: true }, (p) => code(p, () => p.since(2)));
+  return [workflow("order", { version: 1 }, (p) => code(p, () => false)), later(2), later(3)] as const;
 }
 const [v1, v2, v3] = versionsOf(order);
 const [loop1, loop2] = versionsOf((p) =>
@@ -40,7 +40,7 @@ const [loop1, loop2] = versionsOf((p) =>
 );
 
 async function work(workflow: Runnable, time: string): Promise<void> {
-  const worker = quietWorker({ processes: [workflow], cached: 0 });
+  const worker = quietWorker({ workflows: [workflow], cached: 0 });
   await cluster.advance(time);
   await worker.stop();
 }
@@ -98,7 +98,7 @@ test("a refusal ends no move, and begins none", async () => {
 });
 
 test("a version above that of the workflow pauses the run", async () => {
-  const early = process("order", { version: 1 }, (p) => order(p, () => p.since(2)));
+  const early = workflow("order", { version: 1 }, (p) => order(p, () => p.since(2)));
   await begin(early, "1m");
   expect(await end(early)).toContain("p.since(2) is in version 1 of order");
 });
@@ -157,7 +157,7 @@ describe("going back", () => {
       if (isNew()) await step(p, "screen");
       return p.step("charge", () => (worker.kill(), "by the code"));
     });
-    const worker = quietWorker({ processes: [one] });
+    const worker = quietWorker({ workflows: [one] });
     await cluster.client.start(one, null, { id: "1" });
     await cluster.advance("2s");
     await cluster.client.settle("order/1", "charge", { value: "by hand" });
@@ -200,7 +200,7 @@ describe("a deployment at every write", () => {
   });
 
   test("finds a forgotten p.since", async () => {
-    const deploy = process("order", { version: 2, migrate: true }, (p) => step(p, "screen"));
+    const deploy = workflow("order", { version: 2, migrate: true }, (p) => step(p, "screen"));
     const explored = explore(v1, {
       deploy,
       scenario: async ({ client }) => client.result(await client.start(v1, null)),

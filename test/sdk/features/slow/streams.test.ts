@@ -1,6 +1,6 @@
 /** What steps publish, and how readers follow it. */
 import { expect, test } from "vitest";
-import { encrypted, process } from "../../../../sdk/sdk.js";
+import { encrypted, workflow } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
@@ -28,7 +28,7 @@ test("readers begin anywhere, before and after the end, and the stream goes with
   const codec = encrypted(new Uint8Array(16));
   const client = cluster.newClient({ codec });
   const numbers = Array.from({ length: 350 }, (_, n) => n);
-  const count = process("count", { version: 1 }, async (p) => {
+  const count = workflow("count", { version: 1 }, async (p) => {
     for (const part of [numbers.slice(0, 130), numbers.slice(130)]) {
       await p.step("count", ({ publish }) => part.forEach((n) => void publish("n", n)));
       await p.sleep(0);
@@ -41,7 +41,7 @@ test("readers begin anywhere, before and after the end, and the stream goes with
       offsets.map(async (from) => (await listOf(client.subscribe(id, "n", { from }))).map(({ value }) => value)),
     );
   const early = read();
-  quietWorker({ processes: [count], codec });
+  quietWorker({ workflows: [count], codec });
   expect(await early).toEqual(offsets.map((from) => numbers.slice(from)));
   expect(await read()).toEqual(await early);
   await client.deleteState(id, { force: true });
@@ -58,7 +58,7 @@ test("too much at once is refused at its line", async () => {
 });
 
 test("after a crash at any write all readers see the same, and the last attempt is whole", async () => {
-  const talk = process("talk", { version: 1 }, (p) =>
+  const talk = workflow("talk", { version: 1 }, (p) =>
     p.step("talk", async ({ publish }) => {
       for (const word of "abc") await publish("words", word);
     }),

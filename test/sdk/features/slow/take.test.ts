@@ -7,7 +7,7 @@ import {
   encrypted,
   Failure,
   implement,
-  process,
+  workflow,
   recv,
   take,
   type Child,
@@ -28,12 +28,12 @@ beforeEach(async () => {
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 const tokens = { limit: "tokens", weight: 800 };
 
-let job: ReturnType<typeof process<null, unknown>>;
+let job: ReturnType<typeof workflow<null, unknown>>;
 
 /** Starts the runs `job/1`, `job/2`, … one after the other, on a worker that replays them at each event. */
 async function run(code: Code, count = 1): Promise<void> {
-  job = process("job", { version: 1 }, code);
-  quietWorker({ processes: [job] });
+  job = workflow("job", { version: 1 }, code);
+  quietWorker({ workflows: [job] });
   for (let n = 1; n <= count; n++) {
     await cluster.client.start(job, null, { id: `${n}` });
     await cluster.untilQuiescent();
@@ -107,13 +107,13 @@ describe("a workflow", () => {
     const codec = encrypted(new Uint8Array(16));
     const order: string[] = [];
     cluster.onRequest = ({ body }) => void (body?.includes('"Spend":["take.1"]') && order.push("spend"));
-    const job = process("job", { version: 1 }, async (p) => {
+    const job = workflow("job", { version: 1 }, async (p) => {
       await p.take(tokens);
       const work = () => (order.push("step"), until(() => order.includes("spend")));
       // A step with one attempt needs a commit before it begins.
       await p.step("ask", work, { retry: { attempts: 1 } });
     });
-    quietWorker({ processes: [job], codec });
+    quietWorker({ workflows: [job], codec });
     const client = cluster.newClient({ codec });
     await client.result(await client.start(job, null));
     expect(order).toEqual(["step", "spend"]);
@@ -152,8 +152,8 @@ describe("a workflow", () => {
       p.free(place);
       return hours;
     };
-    const job = process("job", { version: 1 }, (p) => Promise.all([p.go(branch), p.go(branch)]));
-    const work = () => quietWorker({ processes: [job], linger: 0 });
+    const job = workflow("job", { version: 1 }, (p) => Promise.all([p.go(branch), p.go(branch)]));
+    const work = () => quietWorker({ workflows: [job], linger: 0 });
     cluster.onRequest = ({ body = "" }) => (/"(Needs|Spend|Free)"/.test(body) ? (work(), "kill") : undefined);
     work();
     await cluster.client.start(job, null, { id: "1" });
@@ -250,7 +250,7 @@ describe("a workflow", () => {
   });
 
   describe("that has lost its place by a fork", () => {
-    const child = process("child", { version: 1 }, () => Promise.resolve(null));
+    const child = workflow("child", { version: 1 }, () => Promise.resolve(null));
     const first = (p: ProcessContext) => p.step("first", () => null);
     const isFork = (p: ProcessContext) => p.info.key === "2";
     let did: string[] = [];
@@ -313,7 +313,7 @@ describe("a workflow", () => {
         },
         (p) => Promise.resolve(hand(p.spawn(child, null))),
       );
-      quietWorker({ processes: [child] });
+      quietWorker({ workflows: [child] });
       await cluster.client.free(other);
       expect(await resultOf("job/2")).toBe(true);
     });
@@ -331,7 +331,7 @@ describe("a workflow", () => {
       cluster.onRequest = () => {
         if (did.length !== 1) return undefined;
         did.push("crash");
-        quietWorker({ processes: [job] });
+        quietWorker({ workflows: [job] });
         return "kill";
       };
       const other = await fork(
@@ -376,8 +376,8 @@ describe("a workflow", () => {
     const old = createTestCluster({ clusterVersion: 2 });
     onTestFinished(() => old.close());
     let steps = 0;
-    const job = process("job", { version: 1 }, (p) => p.step("count", () => ++steps).then(() => p.take("db")));
-    old.worker({ processes: [job], warn: () => undefined });
+    const job = workflow("job", { version: 1 }, (p) => p.step("count", () => ++steps).then(() => p.take("db")));
+    old.worker({ workflows: [job], warn: () => undefined });
     const { id } = await old.client.start(job, null);
     await old.advance("5s");
     expect((await old.client.getRun(id)).Problem?.Message).toContain("can take places at limits when all nodes");

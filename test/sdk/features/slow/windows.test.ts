@@ -1,13 +1,13 @@
 /** Debounce and batches. */
 import { expect, test } from "vitest";
 import type { Client, ProcessRef } from "../../../../sdk/client.js";
-import { accepts, activity, batch, debounce, implement, process, type Windows } from "../../../../sdk/sdk.js";
+import { accepts, activity, batch, debounce, implement, workflow, type Windows } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-const echo = process("echo", { version: 1 }, (p, input: unknown) => Promise.resolve({ input, headers: p.headers }));
+const echo = workflow("echo", { version: 1 }, (p, input: unknown) => Promise.resolve({ input, headers: p.headers }));
 const pass = ({ time }: TestCluster, ms: number) => new Promise<void>((resolve) => time.after(ms, resolve));
 
 /** The runs of the windows of the key `k`, when all have ended. Of two at one moment, that with the lower input is first. */
@@ -116,7 +116,7 @@ test("events that meet the end of a window, or of the key's run, are handled onc
 
 test("an event that comes while the end of the key's run is on its way opens a window", async () => {
   const windows = debounce<number>("w", echo, { quiet });
-  quietWorker({ processes: [windows, echo] });
+  quietWorker({ workflows: [windows, echo] });
   let late: Promise<void> | undefined;
   cluster.onRequest = async ({ body }) => {
     if (late === undefined && body?.includes('"Close":[{"Chan":"app:w/k/result"'))
@@ -130,7 +130,7 @@ test("an event that comes while the end of the key's run is on its way opens a w
 test("an event that almost fills a request is refused, or gets a window of its own, and its key continues", async () => {
   const { client } = cluster;
   const windows = debounce("w", echo, { quiet: "1s" });
-  quietWorker({ processes: [windows, echo] });
+  quietWorker({ workflows: [windows, echo] });
   expect((await failureOf(windows.add(client, "k", "x".repeat(4 * 2 ** 20 - 1000)))).code).toBe("too_large");
   await windows.add(client, "k", Array<number>(49_950).fill(0));
   await windows.add(client, "k", "small");
@@ -144,10 +144,10 @@ test("a backlog fills its batches, no window is too large to store, and an idle 
   const zeros = (n: number, length: number) => [n, ...new Array<number>(length).fill(0)];
   const events = [1, 2, 3, zeros(4, 15_000), zeros(5, 45_000), zeros(6, 15_000), zeros(7, 15_000), 8];
   for (const event of events) await windows.add(cluster.client, "k", event);
-  const firsts = process("echo", { version: 1, keep: "result" }, (_, list: unknown[]) =>
+  const firsts = workflow("echo", { version: 1, keep: "result" }, (_, list: unknown[]) =>
     Promise.resolve({ input: list.map((one) => [one].flat()[0]) }),
   );
-  const worker = quietWorker({ processes: [windows, firsts] });
+  const worker = quietWorker({ workflows: [windows, firsts] });
   const found = await cluster.complete(windowsOf(cluster.client));
   expect(found.map(({ input }) => input)).toEqual([[1, 2, 3], [4], [5], [6], [7, 8]]);
   await worker.stop();
@@ -161,7 +161,7 @@ test("a backlog fills its batches, no window is too large to store, and an idle 
 
 test("the writes for an event do not grow with its window", async () => {
   const windows = batch<string>("w", echo, { maxSize: 100, maxWait: "1h" });
-  cluster.worker({ processes: [windows, echo] });
+  cluster.worker({ workflows: [windows, echo] });
   let bytes = 0;
   cluster.onRequest = ({ body = "" }) => void (bytes += body.length);
   for (let n = 0; n < 30; n++) {
@@ -177,14 +177,14 @@ test("a window keeps its limits over a deployment, and its run gets the headers 
     Windows<unknown>,
     Windows<unknown>,
   ];
-  const old = quietWorker({ processes: [before, echo] });
+  const old = quietWorker({ workflows: [before, echo] });
   await before.add(cluster.client, "k", 1, { headers: { first: "yes" } });
   await before.add(cluster.client, "k", 2);
   await cluster.untilQuiescent();
   await old.stop();
   await after.add(cluster.client, "k", new Date(0), { headers: { tenant: "a" } });
   await after.add(cluster.client, "k", 4);
-  quietWorker({ processes: [after, echo] });
+  quietWorker({ workflows: [after, echo] });
   expect((await cluster.complete(windowsOf(cluster.client))).map(({ input, headers }) => [input, headers])).toEqual([
     [[1, 2, new Date(0)], { tenant: "a" }],
     [[4], {}],
@@ -194,7 +194,7 @@ test("a window keeps its limits over a deployment, and its run gets the headers 
 test("the target can be an activity, whose task outlives the key's run", async () => {
   const sum = activity<number[], number>("echo", "sum");
   const windows = batch("w", sum, { maxSize: 2, maxWait: "1s" });
-  quietWorker({ processes: [windows] });
+  quietWorker({ workflows: [windows] });
   await cluster.complete(send(cluster, windows, [0, 0]).then(() => cluster.client.result("w/k")));
   quietWorker({ activities: [implement(sum, (list) => list.reduce((one, other) => one + other))] });
   const [task] = (await cluster.client.listRuns({ type: "echo" })).Runs;
@@ -222,11 +222,11 @@ test.for<[string, Windows<unknown>, Windows<unknown>, later: number[], started: 
   ["a debounce gets a new version", last(ref("a")), last(ref("a", "2")), [3], ["a 2 3"]],
   ["a workflow replaces an activity", last(activity<unknown>("q", "a")), last(ref("b")), [], ["q 1 2"]],
 ])("events stay with the code that they were made for: %s", async ([, before, after, later, started]) => {
-  const old = quietWorker({ processes: [before] });
+  const old = quietWorker({ workflows: [before] });
   for (const event of [1, 2]) await before.add(cluster.client, "k", event);
   await cluster.untilQuiescent();
   await old.stop();
-  quietWorker({ processes: [after] });
+  quietWorker({ workflows: [after] });
   for (const event of later) await after.add(cluster.client, "k", event);
   expect(await startedRuns()).toEqual(started);
 });
@@ -237,7 +237,7 @@ test.for([
   { kind: "batch", windows: list(ref("a")), levels: 58, started: ["a 1 [1]", "a 1 [3]"] },
   { kind: "debounce", windows: last(ref("a")), levels: 59, started: ["a 1 3"] },
 ])("an event of a $kind that no run can take fails alone, and is kept", async ({ windows, levels, started }) => {
-  quietWorker({ processes: [windows] });
+  quietWorker({ workflows: [windows] });
   for (const event of [1, nested(levels), 3]) await windows.add(cluster.client, "k", event);
   expect(await startedRuns()).toEqual([...started, expect.stringContaining(JSON.stringify(nested(levels)))]);
   expect((await cluster.client.listRuns({ status: "failed" })).Runs).toMatchObject([
@@ -250,7 +250,7 @@ test.for([
 test("the ID of a window's run leaves out a key for which it has no room", async () => {
   const name = "a".repeat(100);
   const windows = list(ref(name));
-  quietWorker({ processes: [windows] });
+  quietWorker({ workflows: [windows] });
   await windows.add(cluster.client, "k".repeat(48), 1);
   expect(await startedRuns()).toContain(`${name} 1 [1]`);
 });
@@ -264,9 +264,9 @@ test.for([
   const run = accepts({ "~standard": { version: 1, vendor: "test", validate } }, (_, input) =>
     Promise.resolve({ input }),
   );
-  const target = process("echo", { version: 1 }, run);
+  const target = workflow("echo", { version: 1 }, run);
   const windows = define(target);
-  quietWorker({ processes: [windows, target] });
+  quietWorker({ workflows: [windows, target] });
   await windows.add(cluster.client, "k", 1);
   for (const value of [2, 3]) await cluster.client.send("w/k/~in/event", { value, raw: "outside" });
   expect((await cluster.complete(windowsOf(cluster.client))).map(({ input }) => input)).toEqual(inputs);

@@ -2,7 +2,7 @@
  * A flow that fails or is aborted undoes every step that has begun, and always ends.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, flow, implement, process, step } from "../../../../sdk/sdk.js";
+import { activity, Failure, flow, implement, workflow, step } from "../../../../sdk/sdk.js";
 import type { ActivityContext, FlowCallOptions, Json, StepInput } from "../../../../sdk/sdk.js";
 import { failureOf } from "../../cluster-fixture.js";
 import { byHand, done, Workshop } from "../workshop.js";
@@ -88,14 +88,14 @@ describe("a step that has failed is undone", () => {
 
 describe("a flow ends", () => {
   test("after what a cancelled step still does, so that nothing before it is undone too early", async () => {
-    const child = process<StepInput>("child", { version: 1 }, async (p) => {
+    const child = workflow<StepInput>("child", { version: 1 }, async (p) => {
       p.defer(async () => {
         await p.sleep("10s");
         await p.step("clean up", () => void shop.log.push("child has cleaned up"));
       });
       await p.sleep("1h");
     });
-    shop.serve({ processes: [child] });
+    shop.serve({ workflows: [child] });
     const steps = [done("a"), step("b", { endpoint: child, requires: ["a"] }), done("c", { requires: ["a"] })];
     const id = await shop.all.execute(flow("f", steps), { bad: "c" });
     expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("step_failed");
@@ -103,8 +103,8 @@ describe("a flow ends", () => {
   });
 
   test("when it is aborted, also if the process of a step is paused", async () => {
-    const broken = process<StepInput, never>("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
-    shop.serve({ processes: [broken] });
+    const broken = workflow<StepInput, never>("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
+    shop.serve({ workflows: [broken] });
     const b = step("b", { endpoint: broken, compensate: "work.undo", requires: ["a"] });
     const id = await shop.all.execute(flow("f", [done("a"), b]));
     await shop.cluster.advance("1h");

@@ -2,7 +2,7 @@
  * The workers of a flow die at every put-back: it is done and undone as if they had not, once to whoever deduplicates.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, flow, flowProcesses, flows, implement, step } from "../../../../sdk/sdk.js";
+import { activity, Failure, flow, flowWorkflows, flows, implement, step } from "../../../../sdk/sdk.js";
 import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../../src/testing/testing.js";
 import type { Json, StepInput } from "../../../../sdk/sdk.js";
 
@@ -30,7 +30,7 @@ function startWorker(cluster: TestCluster, done: Done): TestWorker {
       ({ step, response }, a) => void done.set(a.idempotencyKey, `not ${step}, ${JSON.stringify(response?.body)}`),
     ),
   ];
-  return cluster.worker({ processes: flowProcesses(), activities, cached: 0, lease: "3s" });
+  return cluster.worker({ workflows: flowWorkflows(), activities, cached: 0, lease: "3s" });
 }
 
 async function run(dieAt: number, fault: Fault): Promise<{ requests: number; outcome: unknown; done: string[] }> {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Fetch } from "../../../../sdk/client.js";
-import { accepts, process, worker, type ProcessContext, type ProcessOptions } from "../../../../sdk/sdk.js";
+import { accepts, workflow, worker, type ProcessContext, type ProcessOptions } from "../../../../sdk/sdk.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { ask, change, run } from "../../../api/run-fixture.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -10,14 +10,14 @@ import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-f
 type Job = { tenant: string };
 
 const hang = (p: ProcessContext) => p.sleep("30 days");
-const report = (options: Partial<ProcessOptions<Job>>) => process<Job>("report", { version: 1, ...options }, hang);
+const report = (options: Partial<ProcessOptions<Job>>) => workflow<Job>("report", { version: 1, ...options }, hang);
 const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
 const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
 
 /** A worker comes, declares and goes. @returns its warnings */
 async function declare(...workflows: ReturnType<typeof report>[]): Promise<string[]> {
   const warnings: string[] = [];
-  const running = quietWorker({ processes: workflows, warn: (text) => void warnings.push(text) });
+  const running = quietWorker({ workflows, warn: (text) => void warnings.push(text) });
   await cluster.advance("3s");
   await cluster.complete(running.stop());
   return warnings;
@@ -49,7 +49,7 @@ describe("in cluster version 3", () => {
       if (isDeclared) await declare(report({ timeout: "1h", priority: 1, rate: "1/h" }));
       await start("1", { tenant: "a" });
       await cluster.advance("30s");
-      quietWorker({ processes: [defined] });
+      quietWorker({ workflows: [defined] });
       await cluster.advance("29s");
       const state = await cluster.client.getState("report/1");
       expect(state).toMatchObject({ Status: "waiting", Priority: 7, Places: [{ Key: "a" }] });
@@ -59,7 +59,7 @@ describe("in cluster version 3", () => {
   });
 
   test("the options of a start win, also if they say none", async () => {
-    quietWorker({ processes: [report({ timeout: "1m", priority: 7 })] });
+    quietWorker({ workflows: [report({ timeout: "1m", priority: 7 })] });
     await cluster.untilQuiescent();
     await cluster.client.start("report", null, { id: "1", timeout: Infinity, priority: 0 });
     await cluster.advance("1h");
@@ -70,7 +70,7 @@ describe("in cluster version 3", () => {
   test("a key is made of what the schema gives, and a wrong input replaces no run", async () => {
     const job = accepts(z.object({ tenant: z.string().toLowerCase() }).strict(), hang);
     const concurrency = { keyField: "tenant", limit: 1, full: "replace" } as const;
-    quietWorker({ processes: [process("report", { version: 1, concurrency }, job)] });
+    quietWorker({ workflows: [workflow("report", { version: 1, concurrency }, job)] });
     for (const [id, Input] of [{ tenant: "a" }, { tenant: "A" }, { tenant: "a", other: 1 }].entries())
       await change(`PUT ${run(`report/${id}`)}`, { Input });
     const statuses = await Promise.all([0, 1, 2].map((id) => statusOf(`report/${id}`)));
@@ -79,7 +79,7 @@ describe("in cluster version 3", () => {
 
   test("a run that no worker can run blocks others for a minute, and further ones do not", async () => {
     const [unknown, known] = [report({ version: 9, concurrency: 1 }), report({ concurrency: 1 })];
-    quietWorker({ processes: [known] });
+    quietWorker({ workflows: [known] });
     for (const tenant of "abc") await cluster.client.start(unknown, { tenant });
     const { id } = await cluster.client.start(known, { tenant: "a" });
     await cluster.advance("95s");
@@ -140,13 +140,13 @@ describe("in cluster version 3", () => {
     [{ concurrency: keyed }, {}, { key: "a" }, ["b"]],
   ])("a stop holds after a deployment from %j to %j, until it is reset: %j", async ([before, after, choice, free]) => {
     const begun: string[] = [];
-    const next = process<Job>("report", { version: 1, ...after }, (p, { tenant }) =>
+    const next = workflow<Job>("report", { version: 1, ...after }, (p, { tenant }) =>
       p.step("begin", () => void begun.push(tenant)),
     );
     await declare(report(before));
     await cluster.client.setLimit("report", { concurrency: 0, ...choice });
     await cluster.client.start(next, { tenant: "a" });
-    quietWorker({ processes: [next] });
+    quietWorker({ workflows: [next] });
     await cluster.advance("1s");
     await change(`PUT ${run("report/b")}`, { Input: { tenant: "b" } });
     await cluster.advance("1m");
@@ -163,9 +163,9 @@ describe("in cluster version 3", () => {
     const [old, newer] = [report(limits), report({ concurrency: 1 })];
     const value = async () => (await cluster.client.listLimits())[0]?.Value;
     await declare(old);
-    const deployed = quietWorker({ processes: [newer], name: "newer" });
+    const deployed = quietWorker({ workflows: [newer], name: "newer" });
     await cluster.advance("3s");
-    quietWorker({ processes: [old], name: "old" });
+    quietWorker({ workflows: [old], name: "old" });
     for (const id of ["1", "2", "3"]) await cluster.client.start(old, { tenant: "a" }, { id });
     await cluster.advance("1m");
     expect([await value(), await limitOf("report/3")]).toMatchObject(["1", { Waiting: 2 }]);
@@ -176,7 +176,7 @@ describe("in cluster version 3", () => {
 
   test("with replace, a run counts from its startAt", async () => {
     const defined = report({ concurrency: { limit: 1, full: "replace" } });
-    quietWorker({ processes: [defined] });
+    quietWorker({ workflows: [defined] });
     await cluster.client.start(defined, { tenant: "a" }, { id: "late", startAt: cluster.time.now() + 60_000 });
     await cluster.client.start(defined, { tenant: "a" }, { id: "now" });
     await cluster.advance("2m");
@@ -184,7 +184,7 @@ describe("in cluster version 3", () => {
   });
 
   test("a type keeps its last 16 versions beyond the retention time, and a workflow without options has none", async () => {
-    await declare(process<Job>("plain", { version: 1 }, hang));
+    await declare(workflow<Job>("plain", { version: 1 }, hang));
     for (let Version = 1; Version <= 18; Version++)
       await ask("PUT /definition/shop:report", { Version, Timeout: "1m" });
     await cluster.advance("100 days");
@@ -209,7 +209,7 @@ describe("in cluster version 3", () => {
       return new Response(body, { status, headers: [...headers].filter(([name]) => !name.startsWith("slct-")) });
     };
     const client = cluster.newClient({ fetch });
-    const running = worker({ processes: [report({ concurrency: 1 })], client, clock: cluster.time });
+    const running = worker({ workflows: [report({ concurrency: 1 })], client, clock: cluster.time });
     await cluster.advance("1s");
     expect(await client.setLimit("report", { concurrency: 2 })).toMatchObject([{ Value: "2", Declared: "1" }]);
     await cluster.complete(running.stop());
@@ -218,7 +218,7 @@ describe("in cluster version 3", () => {
   test("a worker warns of a child that needs the limit of its caller", async () => {
     const concurrency = { name: "db", limit: 3 };
     const child = report({ concurrency });
-    const parent = process<Job>("parent", { version: 1, concurrency }, (p, job) => p.call(child, job));
+    const parent = workflow<Job>("parent", { version: 1, concurrency }, (p, job) => p.call(child, job));
     await cluster.client.start(parent, { tenant: "a" });
     expect(await declare(parent, child)).toEqual([expect.stringContaining("both need the concurrency limit db")]);
   });
@@ -228,10 +228,10 @@ describe("in cluster version 2", () => {
   useTestCluster({ clusterVersion: 2 });
 
   test("a worker says what its limits wait for, serves other workflows, and continues after the rise", async () => {
-    const [limited, plain] = [report({ concurrency: 1 }), process<Job>("plain", { version: 1 }, hang)];
+    const [limited, plain] = [report({ concurrency: 1 }), workflow<Job>("plain", { version: 1 }, hang)];
     for (const one of [limited, plain]) await cluster.client.start(one, { tenant: "a" }, { id: "1" });
     const warnings: string[] = [];
-    quietWorker({ processes: [limited, plain], warn: (text) => void warnings.push(text) });
+    quietWorker({ workflows: [limited, plain], warn: (text) => void warnings.push(text) });
     await cluster.advance("3s");
     expect(warnings[0]).toContain("the limits of report need cluster version 3");
     expect((await cluster.client.getRun("report/1")).Problem?.Message).toContain("Upgrade all nodes");

@@ -1,7 +1,7 @@
 /** Each rule of docs/sdk/limits.md, with a crash at every write. Most use the definitions of its example. */
 import { expect, test } from "vitest";
 import * as example from "../../../../examples/flow-control.js";
-import { implement, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
@@ -15,7 +15,7 @@ function held<Input>(definition: { name: string; limits?: unknown }) {
     p.vars["begun"] = true;
     await p.select({ go: p.recv("go") });
   };
-  return { ...process<Input>(definition.name, { version: 1 }, run), limits: definition.limits as undefined };
+  return { ...workflow<Input>(definition.name, { version: 1 }, run), limits: definition.limits as undefined };
 }
 
 async function begun({ client }: TestCluster): Promise<string[]> {
@@ -38,11 +38,11 @@ test("the backlog of one tenant does not keep another one waiting, and a raised 
 });
 
 test("a deployment raises a limit for the runs that wait", async () => {
-  const jobWith = (concurrency: number) => held(process("job", { version: 1, concurrency }, () => Promise.resolve()));
+  const jobWith = (concurrency: number) => held(workflow("job", { version: 1, concurrency }, () => Promise.resolve()));
   const [old, raised] = [jobWith(1), jobWith(2)];
   const before: number[] = [];
   const scenario = async (cluster: TestCluster) => {
-    const deploy = (job: typeof old) => cluster.worker({ processes: [job], lease: "1s", warn: () => undefined });
+    const deploy = (job: typeof old) => cluster.worker({ workflows: [job], lease: "1s", warn: () => undefined });
     await cluster.untilQuiescent();
     deploy(old);
     await cluster.advance("1m");
@@ -61,7 +61,7 @@ test("a deployment raises a limit for the runs that wait", async () => {
 test("two workflows that list two shared limits in opposite orders do not deadlock", async () => {
   const limits = ["x", "y"].map((name) => ({ name, limit: 1 }));
   const both = [limits, limits.toReversed()].map((concurrency, n) =>
-    process(`w${n}`, { version: 1, concurrency }, async (p) => (await p.sleep("1m"), p.now())),
+    workflow(`w${n}`, { version: 1, concurrency }, async (p) => (await p.sleep("1m"), p.now())),
   );
   const scenario = async ({ client }: TestCluster) => {
     const [one = 0, other = 0] = await Promise.all(both.map(async (each) => client.result(await client.start(each))));
@@ -115,7 +115,7 @@ test.for([
 test("a rate counts the starts of tasks, not their passes", async () => {
   const task = {
     ...example.translate,
-    limits: process("mail", { version: 1, rate: "1/2s" }, () => Promise.resolve()).limits,
+    limits: workflow("mail", { version: 1, rate: "1/2s" }, () => Promise.resolve()).limits,
   };
   let starts = new Map<string, number>();
   let now = () => 0;

@@ -3,7 +3,7 @@
  * from outside. The starts that the steps see are checked against each limit.
  */
 import { expect, test } from "vitest";
-import { activity, implement, process, type Limits } from "../../../../sdk/sdk.js";
+import { activity, implement, workflow, type Limits } from "../../../../sdk/sdk.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { readRecords } from "../../../../tools/sim/model/invariants.js";
 import { chanceOf } from "../../../../src/testing/plan.js";
@@ -94,13 +94,13 @@ class World {
       this.calls.push(time.now());
       if (attempt <= n % 3) throw new Error("busy");
     });
-    const job = process<Job>("job", { version: 1, ...limits }, async (p, job) => {
+    const job = workflow<Job>("job", { version: 1, ...limits }, async (p, job) => {
       await p.step("begin", () => this.#begin(job));
       await p.sleep(job.seconds * 1000);
       if (job.n % 2 === 0) await p.call(call, job.n);
       await p.step("end", () => this.end(job.n));
     });
-    return this.cluster.worker({ processes: [job], activities: [failing], lease: "3s", warn: () => undefined });
+    return this.cluster.worker({ workflows: [job], activities: [failing], lease: "3s", warn: () => undefined });
   }
 
   /** If a worker dies in the first step and a limit is lowered, nobody knows that the run has begun. So it may wait again. */

@@ -2,13 +2,13 @@
  * Explorations: code that bears everything is let pass, code that does not is found, with a short plan.
  */
 import { expect, test } from "vitest";
-import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { explore, type ExploreOptions, type TestCluster } from "../../../../src/testing/testing.js";
 import { readPlan, simplerPlans, writePlan } from "../../../../src/testing/plan.js";
 
 /** A shop over something outside that counts, whose every line may be the last of its worker. */
 function shop(book: (key: string) => void) {
-  return process("shop", { version: 1 }, async (p: ProcessContext, items: number) => {
+  return workflow("shop", { version: 1 }, async (p: ProcessContext, items: number) => {
     const order = await p.step("order", () => items);
     const paid = await p.select({ paid: p.recv<number>("paid"), late: p.after("1 day") });
     if (paid.tag === "late") return "late";
@@ -72,7 +72,7 @@ test("what is done twice is found, and the plan that shows it plays it again", a
 
 test("code that does not repeat is found without any mishap", async () => {
   let runs = 0;
-  const moody = process("moody", { version: 1 }, async (p) => {
+  const moody = workflow("moody", { version: 1 }, async (p) => {
     if (runs++ % 2 === 0) await p.sleep("1s");
     await p.recv("word");
   });
@@ -89,7 +89,7 @@ test("code that does not repeat is found without any mishap", async () => {
 
 test("a race that one order of events wins is found", async () => {
   // Whoever comes second is forgotten: right only if the order of two senders is always the same.
-  const first = process("first", { version: 1 }, async (p) => p.recv<string>("words"));
+  const first = workflow("first", { version: 1 }, async (p) => p.recv<string>("words"));
   const scenario = async ({ client }: TestCluster) => {
     const started = await client.start(first, null, { id: "1" });
     const wait = { wait: "1h" };
@@ -175,7 +175,7 @@ const planted: readonly Planted[] = [
 ];
 
 test.each(planted)("found: $bug", async ({ run, isRight, options, finds }) => {
-  const one = process("planted", { version: 1 }, run as (p: ProcessContext) => Promise<null>);
+  const one = workflow("planted", { version: 1 }, run as (p: ProcessContext) => Promise<null>);
   const scenario = async ({ client }: TestCluster) => {
     outside = { count: 0, keys: new Set() };
     const { id } = await client.start(one, null, { id: "1" });
@@ -190,7 +190,7 @@ test.each(planted)("found: $bug", async ({ run, isRight, options, finds }) => {
 });
 
 test("what correct code leaves unfinished is let pass", async () => {
-  const patient = process("patient", { version: 1 }, async (p) => {
+  const patient = workflow("patient", { version: 1 }, async (p) => {
     const later = p.send("later", 1);
     const slow = p.step("slow", () => new Promise((resolve) => setTimeout(resolve, 20, "slow")));
     const first = await Promise.race([slow, p.recv("word")]);
@@ -218,7 +218,7 @@ test("a plan is a text", () => {
 
 test("no fault executes a step with one attempt twice", async () => {
   let sent = 0;
-  const mail = process("mail", { version: 1 }, (p) => p.step("send", () => ++sent, { retry: { attempts: 1 } }));
+  const mail = workflow("mail", { version: 1 }, (p) => p.step("send", () => ++sent, { retry: { attempts: 1 } }));
   async function scenario({ client }: TestCluster): Promise<void> {
     sent = 0;
     await client.result(await client.start(mail, null)).catch(() => undefined);

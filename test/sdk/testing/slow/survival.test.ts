@@ -11,7 +11,7 @@ import {
   implement,
   machine,
   object,
-  process,
+  workflow,
   recv,
   wait,
   type ProcessContext,
@@ -36,12 +36,12 @@ test("messages to an object are taken once each, whoever sends them", async () =
       },
     },
   );
-  const payer = process("payer", { version: 1 }, async (p, n: number) => {
+  const payer = workflow("payer", { version: 1 }, async (p, n: number) => {
     const sum = await p.call(account.of("a").add, n);
     const refused = await p.call(account.of("a").add, 101).then(null, (error: Failure) => error.code);
     return [sum, refused];
   });
-  await explore([...account.processes, payer], {
+  await explore([...account.workflows, payer], {
     runs,
     scenario: async ({ client }) => {
       const paid = await client.start(payer, 1, { id: "1" });
@@ -57,7 +57,7 @@ test("an activity ends by its token, its loser is cancelled", async () => {
   const approve = activity<number, string>("people", "approve");
   let tokens = new Map<number, string>();
   const doing = implement(approve, (n, a) => (tokens.set(n, a.token), a.pending()));
-  const asking = process("asking", { version: 1 }, (p) =>
+  const asking = workflow("asking", { version: 1 }, (p) =>
     p.loop<string[], string[]>([], async (seen, p) => {
       if (seen.length === 2) return p.done(seen);
       const calls = [p.call(approve, 2 * seen.length), p.call(approve, 2 * seen.length + 1)] as const;
@@ -85,12 +85,12 @@ test("an activity ends by its token, its loser is cancelled", async () => {
 });
 
 test("threads, channels of their own, children and cancellation", async () => {
-  const child = process("child", { version: 1 }, async (p, n: number) => {
+  const child = workflow("child", { version: 1 }, async (p, n: number) => {
     await p.sleep("1s");
     return n * 2;
   });
   let compensated: string[] = [];
-  const parent = process("parent", { version: 1 }, async (p: ProcessContext) => {
+  const parent = workflow("parent", { version: 1 }, async (p: ProcessContext) => {
     p.defer(async () => void (await p.step("undo", ({ idempotencyKey }) => void compensated.push(idempotencyKey))));
     const results = p.chan<number>(1);
     for (const n of [1, 2]) void p.go(async (p) => p.send(results, await p.call(child, n)));

@@ -4,7 +4,7 @@
 import { beforeEach, describe, expect, expectTypeOf, test } from "vitest";
 import type { ProcessRef } from "../../../../sdk/client.js";
 import type { Failure, StandardSchema } from "../../../../sdk/sdk.js";
-import { activity, implement, process, type ActivityContext } from "../../../../sdk/sdk.js";
+import { activity, implement, workflow, type ActivityContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, start, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -58,7 +58,7 @@ describe("an activity", () => {
 
   describe("W1 of a queue that is named like a process", () => {
     const pay = activity<{ amount: number }, string>("expense", "pay");
-    const expense = process("expense", { version: 1, migrate: () => ({}) }, async (p, amount: number) =>
+    const expense = workflow("expense", { version: 1, migrate: () => ({}) }, async (p, amount: number) =>
       p.call(pay, { amount }),
     );
     const activities = [implement(pay, ({ amount }) => `paid ${amount}`)];
@@ -70,8 +70,8 @@ describe("an activity", () => {
     };
 
     test.each([
-      ["two workers", [{ processes: [expense] }, { activities }]],
-      ["one worker", [{ processes: [expense], activities }]],
+      ["two workers", [{ workflows: [expense] }, { activities }]],
+      ["one worker", [{ workflows: [expense], activities }]],
     ])("is not taken for that process, with %s", async (_, workers) => {
       for (const options of workers) cluster.worker({ ...options, warn: () => undefined });
       const started = await Promise.all(Array.from({ length: 10 }, () => cluster.client.start(expense, 30)));
@@ -81,7 +81,7 @@ describe("an activity", () => {
     });
 
     test("is done for a caller with an older SDK", async () => {
-      cluster.worker({ processes: [expense], activities });
+      cluster.worker({ workflows: [expense], activities });
       const started = await cluster.client.start(unmarked, { amount: 1 });
       expect(await cluster.client.result(started)).toBe("paid 1");
     });

@@ -1,7 +1,7 @@
 /** `check` names the runs that new code would break, and the code that no run needs. */
 import { describe, expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, check, debounce, encrypted, Failure, implement, object, process } from "../../../../sdk/sdk.js";
+import { activity, check, debounce, encrypted, Failure, implement, object, workflow } from "../../../../sdk/sdk.js";
 import type { CheckOptions, ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -24,7 +24,7 @@ async function perform(p: ProcessContext, word: string): Promise<unknown> {
 }
 
 function order(version: number, words: string, migrate = version > 1) {
-  return process("order", { version, migrate }, async (p) => {
+  return workflow("order", { version, migrate }, async (p) => {
     for (const word of words.split(" ")) await perform(p, word);
   });
 }
@@ -41,7 +41,7 @@ async function tell(key: string, count = 1): Promise<void> {
 
 /** Starts runs of version 1, and gives each so many signals. */
 async function begin(signals: Record<string, number>) {
-  old = quietWorker({ processes: [v1], lease: "1m" });
+  old = quietWorker({ workflows: [v1], lease: "1m" });
   for (const [id, count] of Object.entries(signals)) {
     await cluster.client.start(v1, null, { id });
     await cluster.advance("2s");
@@ -109,7 +109,7 @@ describe("BREAKS", () => {
 
   test("a run that cannot be decoded, and then nothing can go", async () => {
     const codec = encrypted(new Uint8Array(16));
-    quietWorker({ processes: [v1], codec });
+    quietWorker({ workflows: [v1], codec });
     await cluster.newClient({ codec }).start(v1, null, { id: "1" });
     await tell("1");
     expect(await lines([v1, v2])).toEqual([expect.stringContaining("breaks 1 run, order/1: it cannot be decoded")]);
@@ -128,7 +128,7 @@ test("a failed run and an unrecorded first step are warnings", async () => {
 test("a call stays while a run needs it or can come to need it, and deleting it then breaks no run", async () => {
   await (await begin({ 1: 1, 2: 0 })).stop();
   expect(await lines([v2])).toEqual(["keep p.since(2) in order: 1 open run needs the old way"]);
-  const worker = quietWorker({ processes: [v2] });
+  const worker = quietWorker({ workflows: [v2] });
   await tell("1");
   expect(await lines([v2])).toEqual(["keep p.since(2) in order: 1 open run of version 1 can still take the old way"]);
   expect(await lines([v1, v2])).toContain("keep version 1 of order: 1 open run needs it");
@@ -139,14 +139,14 @@ test("a call stays while a run needs it or can come to need it, and deleting it 
   ]);
   expect(await lines([unmarked])).toEqual([]);
   await worker.stop();
-  quietWorker({ processes: [unmarked] });
+  quietWorker({ workflows: [unmarked] });
   await tell("2");
   expect(await cluster.client.getRun("order/2")).toMatchObject({ Status: "completed" });
 });
 
 test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its code", async (status) => {
   const owing = (version: number) =>
-    process("order", { version, migrate: version > 1 }, async (p) => {
+    workflow("order", { version, migrate: version > 1 }, async (p) => {
       if (version > 1) await perform(p, "+screen");
       p.defer(() => perform(p, "refund"));
       await perform(p, "charge");
@@ -154,7 +154,7 @@ test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its c
       throw new Failure("no");
     });
   const [first, second] = [owing(1), owing(2)];
-  quietWorker({ processes: [first] });
+  quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, null, { id: "fail-refund" });
   await cluster.advance("2s");
   await (status === "failed" ? tell("fail-refund") : cluster.client.cancel(id));
@@ -167,13 +167,13 @@ test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its c
 test("a call that no run reaches is found, and old workers are named", async () => {
   await begin({});
   await cluster.advance("1s");
-  const next = process("order", { version: 2, migrate: true }, (p) => p.sleep(p.since(2) ? "1h" : "2h"));
+  const next = workflow("order", { version: 2, migrate: true }, (p) => p.sleep(p.since(2) ? "1h" : "2h"));
   expect(await lines([next])).toEqual([expect.stringMatching(/^remove p.since\(2\).*stop the workers of version 1/)]);
 });
 
 test("schedules and windows need the version that they start", async () => {
   const edits = debounce("edits", v1, { quiet: "1h" });
-  quietWorker({ processes: [edits, ...scheduler.processes] });
+  quietWorker({ workflows: [edits, ...scheduler.workflows] });
   await schedules(cluster.client).set("nightly", v1, null, { every: "1 day" });
   await edits.add(cluster.client, "7", null);
   await cluster.advance("2s");
@@ -188,8 +188,8 @@ test("schedules and windows need the version that they start", async () => {
 test("objects, tasks, queued runs, raw states and the runs of others pass", async () => {
   const { client } = cluster;
   const cart = (version: number) => object("cart", { version }, { initial: () => 0, handlers: { add: () => 1 } });
-  const single = process("single", { version: 1, concurrency: 1 }, (p) => p.sleep("1h"));
-  quietWorker({ processes: [...cart(1).processes, single] });
+  const single = workflow("single", { version: 1, concurrency: 1 }, (p) => p.sleep("1h"));
+  quietWorker({ workflows: [...cart(1).workflows, single] });
   await client.result(await client.start(cart(1).of("7").add, undefined as never));
   for (const workflow of [single, single, v1]) await client.start(workflow, null);
   await client.start(activity<null, null>("mail", "send"), null);
@@ -203,8 +203,8 @@ test("objects, tasks, queued runs, raw states and the runs of others pass", asyn
 
 test("a field that the stored loop state lacks is a warning", async () => {
   const plan = (first: object) =>
-    process("plan", { version: 1 }, (p) => p.loop(first, async (state, p) => p.sleep("1 day").then(() => state)));
-  quietWorker({ processes: [plan({ price: 5, coupon: null })] });
+    workflow("plan", { version: 1 }, (p) => p.loop(first, async (state, p) => p.sleep("1 day").then(() => state)));
+  quietWorker({ workflows: [plan({ price: 5, coupon: null })] });
   await cluster.client.start(plan({}), null, { id: "1" });
   await cluster.advance("1h");
   expect(await lines([plan({ price: 7, note: undefined })])).toEqual([]);
@@ -216,12 +216,12 @@ test("a field that the stored loop state lacks is a warning", async () => {
 });
 
 describe("a rollback", () => {
-  const added = process("order", { version: 2, migrate: true }, async (p) => {
+  const added = workflow("order", { version: 2, migrate: true }, async (p) => {
     if (p.since(2)) await p.step("screen", () => 1);
     await p.inbox("go");
     await p.inbox("go");
   });
-  const removed = process("order", { version: 3, migrate: true }, async (p) => {
+  const removed = workflow("order", { version: 3, migrate: true }, async (p) => {
     if (p.since(2) && !p.since(3)) await p.step("screen", () => 1);
     await p.inbox("go");
     await p.inbox("go");
@@ -231,7 +231,7 @@ describe("a rollback", () => {
     ["remove", order(1, "wait wait")],
     ["keep", added],
   ] as const)("has the verdict %s for both marks", async ([verdict, first]) => {
-    quietWorker({ processes: [first] });
+    quietWorker({ workflows: [first] });
     await cluster.client.start(first, null, { id: "1" });
     await cluster.advance("2s");
     const found = (await lines([removed])).map((line) => line.split(" in ")[0]);
@@ -239,8 +239,8 @@ describe("a rollback", () => {
   });
 
   test("to older code is warned of the limits that stay", async () => {
-    const limited = (version: number, concurrency: number) => process("order", { version, concurrency }, v1.run);
-    quietWorker({ processes: [limited(1, 5), limited(2, 1)] });
+    const limited = (version: number, concurrency: number) => workflow("order", { version, concurrency }, v1.run);
+    quietWorker({ workflows: [limited(1, 5), limited(2, 1)] });
     await cluster.advance("2s");
     expect(await lines([limited(1, 5)])).toEqual([expect.stringMatching(/^warn .* slct definition rm order 2$/)]);
     expect(await lines([limited(3, 5)])).toEqual([]);

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
-import { process, worker, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
+import { workflow, worker, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -25,7 +25,7 @@ async function pass(ms: number): Promise<void> {
 function slowProcess(options = {}) {
   const steps: StepContext[] = [];
   let finish: (value: string) => void = () => undefined;
-  const slow = process("slow", { version: 1 }, (p) =>
+  const slow = workflow("slow", { version: 1 }, (p) =>
     p.step("slow", (step) => (steps.push(step), new Promise<string>((resolve) => (finish = resolve))), options),
   );
   return { slow, steps, finish: (value: string) => finish(value) };
@@ -44,8 +44,8 @@ describe("W16 a worker that gets no work because the service", () => {
     const fetch: typeof cluster.fetch = (...args) => (isAway ? fail() : cluster.fetch(...args));
     const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
     const { slow } = slowProcess();
-    const workflows = [slow, process("other", { version: 1 }, () => Promise.resolve())];
-    const lonely = worker({ processes: workflows, client, clock: cluster.time, warn: (text) => void texts.push(text) });
+    const workflows = [slow, workflow("other", { version: 1 }, () => Promise.resolve())];
+    const lonely = worker({ workflows, client, clock: cluster.time, warn: (text) => void texts.push(text) });
     const line = `no work comes from the service: ${reason}`;
     await pass(2000);
     expect(texts).toEqual([line]);
@@ -65,7 +65,7 @@ describe("W16 a worker that gets no work because the service", () => {
     const endpoints = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
     const { slow } = slowProcess();
     const text = await new Promise((resolve) => {
-      const lonely = worker({ processes: [slow], endpoints, warn: (text) => (resolve(text), void lonely.stop()) });
+      const lonely = worker({ workflows: [slow], endpoints, warn: (text) => (resolve(text), void lonely.stop()) });
     });
     expect(text).toBe(`no work comes from the service: ${endpoints} did not answer in time`);
     silent.closeAllConnections();
@@ -80,7 +80,7 @@ describe("a worker stops", () => {
       isGone ? Promise.reject(new TypeError("fetch failed")) : cluster.fetch(...args);
     const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
     const { slow, steps } = slowProcess();
-    const running = worker({ processes: [slow], client, clock: cluster.time, grace: "1s", warn: () => undefined });
+    const running = worker({ workflows: [slow], client, clock: cluster.time, grace: "1s", warn: () => undefined });
     await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
     isGone = true;
@@ -91,12 +91,12 @@ describe("a worker stops", () => {
   });
 
   test("W12 at once while its processes wait, and the next worker has them", async () => {
-    const waits = process("waits", { version: 1 }, (p) => p.recv("word"));
-    const first = cluster.worker({ processes: [waits] });
+    const waits = workflow("waits", { version: 1 }, (p) => p.recv("word"));
+    const first = cluster.worker({ workflows: [waits] });
     const started = await cluster.client.start(waits, null);
     await cluster.untilQuiescent();
     await first.stop();
-    cluster.worker({ processes: [waits] });
+    cluster.worker({ workflows: [waits] });
     await cluster.client.send("word", "fine");
     expect(await cluster.client.result(started)).toBe("fine");
   });
@@ -108,8 +108,8 @@ describe("a program that is blocked for 20 seconds, beside another worker,", () 
 
   async function runsOf(run: (p: ProcessContext, block: () => void) => Promise<unknown>): Promise<number> {
     let runs = 0;
-    const blocking = process("blocking", { version: 1 }, (p) => run(p, () => (runs++, block())));
-    for (let n = 0; n < 2; n++) cluster.worker({ processes: [blocking], guard: "off" });
+    const blocking = workflow("blocking", { version: 1 }, (p) => run(p, () => (runs++, block())));
+    for (let n = 0; n < 2; n++) cluster.worker({ workflows: [blocking], guard: "off" });
     await cluster.complete(cluster.client.result(await cluster.client.start(blocking, null)));
     return runs;
   }
@@ -130,8 +130,8 @@ test("a step that is known to be quick begins without another request", async ()
     return cluster.fetch(input, init);
   };
   const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
-  const quick = process("quick", { version: 1 }, (p) => p.step("count", () => 1));
-  const running = worker({ processes: [quick], client, clock: cluster.time });
+  const quick = workflow("quick", { version: 1 }, (p) => p.step("count", () => 1));
+  const running = worker({ workflows: [quick], client, clock: cluster.time });
   for (const id of ["1", "2", "3"]) {
     const started = await cluster.client.start(quick, null, { id });
     expect(await cluster.complete(cluster.client.result(started))).toBe(1);
@@ -152,8 +152,8 @@ describe("W32 a lock that has run out while the program was blocked", () => {
       while ((time.nextMs ?? Infinity) <= end) time.step(time.nextMs ?? end);
       return ++runs;
     };
-    const computing = process("computing", { version: 1 }, (p) => p.step("compute", compute));
-    cluster.worker({ processes: [computing], concurrency, lease: "1s", linger: 0 });
+    const computing = workflow("computing", { version: 1 }, (p) => p.step("compute", compute));
+    cluster.worker({ workflows: [computing], concurrency, lease: "1s", linger: 0 });
     const result = cluster.client.result(await cluster.client.start(computing, null));
     expect(await cluster.complete(result)).toBe(1);
   });
@@ -162,7 +162,7 @@ describe("W32 a lock that has run out while the program was blocked", () => {
 test("a step that follows a refused put-back keeps its process", async () => {
   await cluster.client.makeChannel("taken", 1);
   const steps: ((value: string) => void)[] = [];
-  const refused = process("refused", { version: 1 }, async (p) => {
+  const refused = workflow("refused", { version: 1 }, async (p) => {
     try {
       p.make("taken", 5);
       await p.sleep("1s");
@@ -171,7 +171,7 @@ test("a step that follows a refused put-back keeps its process", async () => {
       return p.step("slow", () => new Promise<string>((resolve) => steps.push(resolve)));
     }
   });
-  for (let n = 0; n < 2; n++) cluster.worker({ processes: [refused] });
+  for (let n = 0; n < 2; n++) cluster.worker({ workflows: [refused] });
   const started = await cluster.client.start(refused, null);
   await until(() => steps.length > 0);
   await pass(60_000);
@@ -186,11 +186,11 @@ describe("W7 a step whose worker died", () => {
     ["does not run again with `attempts: 1`", { retry: { attempts: 1 } }, [1], { error: { code: "worker_died" } }],
   ])("%s", async (_, options, attempts, result) => {
     const { slow, steps, finish } = slowProcess(options);
-    const first = cluster.worker({ processes: [slow] });
+    const first = cluster.worker({ workflows: [slow] });
     const started = await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
     first.kill();
-    cluster.worker({ processes: [slow] });
+    cluster.worker({ workflows: [slow] });
     await pass(31_000);
     finish("done");
     const { Data } = await cluster.client.getState(started.id, { until: "done", wait: "1h" });
@@ -205,7 +205,7 @@ describe("heartbeats", () => {
     const sent: string[] = [];
     cluster.onRequest = ({ method, path, body }) =>
       void (method === "POST" && path.includes("/lock") && sent.push(body ?? ""));
-    cluster.worker({ processes: [slow] });
+    cluster.worker({ workflows: [slow] });
     await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
     for (let row = 1; row <= 500; row++) {
@@ -220,7 +220,7 @@ describe("heartbeats", () => {
   test("W28 that the service would refuse are told, and the lock is kept", async () => {
     const warnings: string[] = [];
     const { slow, steps, finish } = slowProcess();
-    cluster.worker({ processes: [slow], lease: "2s", warn: (text) => void warnings.push(text) });
+    cluster.worker({ workflows: [slow], lease: "2s", warn: (text) => void warnings.push(text) });
     const started = await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
     for (let n = 0; n < 10; n++) {
@@ -237,13 +237,13 @@ describe("heartbeats", () => {
 test("a value that the worker has seen, but the code has not, survives a lock that runs out", async () => {
   const { time } = cluster;
   const finish: (() => void)[] = [];
-  const both = process("both", { version: 1 }, async (p) => {
+  const both = workflow("both", { version: 1 }, async (p) => {
     const step = (name: string) => p.step(name, () => new Promise<void>((resolve) => finish.push(resolve)));
     const word = p.go((p) => p.recv<string>("word"));
     await Promise.all([step("a"), step("b")]);
     return word;
   });
-  cluster.worker({ processes: [both], lease: "5s", warn: () => undefined });
+  cluster.worker({ workflows: [both], lease: "5s", warn: () => undefined });
   const started = await cluster.client.start(both);
   await until(() => finish.length === 2);
   await pass(2000);

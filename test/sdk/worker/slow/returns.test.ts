@@ -2,7 +2,7 @@
  * Errors that may pass: the process is given back, with pauses that grow, and goes on by itself.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, process, type Codec } from "../../../../sdk/sdk.js";
+import { encrypted, workflow, type Codec } from "../../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 const warn = (message: string) => void warnings.push(message);
 
-const nap = process("nap", { version: 1 }, async (p, n: number) => (await p.sleep("1s"), n));
+const nap = workflow("nap", { version: 1 }, async (p, n: number) => (await p.sleep("1s"), n));
 
 /** How often workers got a state, by the minute. */
 function countDeliveries(): number[] {
@@ -37,7 +37,7 @@ describe("a codec", () => {
       decode: (bytes) => (isOut ? Promise.reject(new Error("no key service")) : own.decode(bytes)),
     };
     const deliveries = countDeliveries();
-    cluster.worker({ processes: [nap], codec, warn });
+    cluster.worker({ workflows: [nap], codec, warn });
     const client = cluster.newClient({ codec: own });
     const started = await client.start(nap, 7);
     await cluster.advance("1h");
@@ -56,10 +56,10 @@ describe("a codec", () => {
     const own = key(1);
     let isOut = false;
     const codec: Codec = { ...own, encode: (text) => (isOut ? Promise.reject(new Error("no key")) : own.encode(text)) };
-    const pay = process("pay", { version: 1 }, (p) =>
+    const pay = workflow("pay", { version: 1 }, (p) =>
       p.step("charge", ({ attempt }) => void (isOut = attempts.push(attempt) === 1)),
     );
-    cluster.worker({ processes: [pay], codec, warn });
+    cluster.worker({ workflows: [pay], codec, warn });
     await cluster.newClient({ codec: own }).start(pay);
     await cluster.untilQuiescent();
     isOut = false;
@@ -71,11 +71,11 @@ describe("a codec", () => {
     ["with another key", [key(2)]],
     ["that is missing", []],
   ])("W13 %s, in one of two workers", async (_, codec) => {
-    cluster.worker({ processes: [nap], codec, warn });
+    cluster.worker({ workflows: [nap], codec, warn });
     const client = cluster.newClient({ codec: key(1) });
     const all = await Promise.all([1, 2, 3].map((n) => client.start(nap, n)));
     await cluster.untilQuiescent();
-    cluster.worker({ processes: [nap], codec: key(1) });
+    cluster.worker({ workflows: [nap], codec: key(1) });
     await cluster.advance("1m");
     expect(await Promise.all(all.map((one) => client.result(one)))).toEqual([1, 2, 3]);
     expect(warnings[0]).toMatch(/is given back: .*codec aes-gcm:1 /);
@@ -83,22 +83,22 @@ describe("a codec", () => {
 });
 
 test("W31 old and new workers side by side: a process comes to one that knows it without delay", async () => {
-  const wake = process("wake", { version: 1 }, async (p) => {
+  const wake = workflow("wake", { version: 1 }, async (p) => {
     for (let n = 0; n < 10; n++) await p.sleep("1500ms");
     return p.now() - p.info.startedAt;
   });
-  const next = process("wake", { version: 2 }, () => Promise.resolve(0));
-  for (const one of [next, next, wake, next]) cluster.worker({ processes: [one], linger: 0, warn });
+  const next = workflow("wake", { version: 2 }, () => Promise.resolve(0));
+  for (const one of [next, next, wake, next]) cluster.worker({ workflows: [one], linger: 0, warn });
   expect(await cluster.complete(cluster.client.result(await cluster.client.start(wake, null)))).toBe(15_000);
 });
 
 test("two workers that get each other's processes again and again delay none for long", async () => {
   const versions = [1, 2].map((version) =>
-    process("cross", { version }, async (p) => {
+    workflow("cross", { version }, async (p) => {
       for (let n = 0; n < 3; n++) await p.sleep("2s");
     }),
   );
-  for (const one of versions) cluster.worker({ processes: [one], linger: 0, warn });
+  for (const one of versions) cluster.worker({ workflows: [one], linger: 0, warn });
   for (let n = 0; n < 20; n++) for (const one of versions) await cluster.client.start(one);
   await cluster.advance("8s");
   const { States } = await cluster.client.listStates();
@@ -107,12 +107,12 @@ test("two workers that get each other's processes again and again delay none for
 
 test("W23 a reason with emoji pauses the process, however it is cut", async () => {
   const mail = (name: string) =>
-    process("mail", { version: 1 }, async (p) => (await p.step(name, () => 1), await p.recv(`go-${p.info.key}`)));
-  const before = cluster.worker({ processes: [mail(`newsletter ${"🎉".repeat(600)}`)], warn });
+    workflow("mail", { version: 1 }, async (p) => (await p.step(name, () => 1), await p.recv(`go-${p.info.key}`)));
+  const before = cluster.worker({ workflows: [mail(`newsletter ${"🎉".repeat(600)}`)], warn });
   for (const id of ["a", "ab"]) await cluster.client.start(mail(""), null, { id });
   await cluster.untilQuiescent();
   before.kill();
-  cluster.worker({ processes: [mail("newsletter")], warn });
+  cluster.worker({ workflows: [mail("newsletter")], warn });
   for (const id of ["a", "ab"]) await cluster.client.send(`go-${id}`, 1);
   await cluster.advance("1m");
   const { States } = await cluster.client.listStates();
@@ -124,7 +124,7 @@ test("W23 a process that cannot be paused now is paused later, and not handed ou
   const count = cluster.onRequest;
   let isRefused = true;
   cluster.onRequest = (request) => (isRefused && request.path.endsWith("/pause") ? "drop" : count(request));
-  cluster.worker({ processes: [process("bad", { version: 1 }, () => Promise.reject(new Error("")))], warn });
+  cluster.worker({ workflows: [workflow("bad", { version: 1 }, () => Promise.reject(new Error("")))], warn });
   const { id } = await cluster.client.start(nap, 1);
   const bad = await cluster.client.start({ name: "bad", version: "1" }, null);
   await cluster.advance("10m");

@@ -2,7 +2,7 @@
  * What a worker does about code that does not fit, other versions, codecs, and its own end.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, packed, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, packed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -13,15 +13,15 @@ beforeEach(() => {
 
 const warn = (message: string) => void warnings.push(message);
 const make = <T>(run: (p: ProcessContext) => PromiseLike<T>, version: number | string = 1) =>
-  process<null, T>("test", { version }, run);
+  workflow<null, T>("test", { version }, run);
 
 /** Runs it, then what may be other code instead, on a new worker. */
 async function replace(before: ReturnType<typeof make>, after: ReturnType<typeof make>) {
-  const first = cluster.worker({ processes: [before], warn });
+  const first = cluster.worker({ workflows: [before], warn });
   const { id } = await cluster.client.start(before, null, { id: "1" });
   await cluster.untilQuiescent();
   first.kill();
-  const heir = cluster.worker({ processes: [after], warn });
+  const heir = cluster.worker({ workflows: [after], warn });
   await cluster.advance("1m");
   return { state: await cluster.client.getState(id), heir };
 }
@@ -67,7 +67,7 @@ describe("code that does not fit its journal", () => {
     );
     heir.kill();
     expect(state.Status).toBe("paused");
-    cluster.worker({ processes: [right] });
+    cluster.worker({ workflows: [right] });
     await cluster.client.resumeState(state.ID);
     await cluster.client.send("word", "fine", { wait: "1s" });
     expect(await cluster.client.result(state.ID)).toBe("fine");
@@ -79,7 +79,7 @@ describe("P11 process code that breaks the rules", () => {
     ["awaits what is not p's", () => new Promise(() => undefined), "wrap it in p.step"],
     ["ends with what is no JSON", () => Promise.resolve(1n), "no JSON"],
   ])("%s", async (_, run, what) => {
-    cluster.worker({ processes: [make(run)], warn, foreignMs: 20 });
+    cluster.worker({ workflows: [make(run)], warn, foreignMs: 20 });
     const { id } = await cluster.client.start(make(run), null);
     await cluster.untilQuiescent();
     const state = await cluster.client.getState(id);
@@ -94,11 +94,11 @@ describe("P11 process code that breaks the rules", () => {
     ["crypto.randomUUID()", () => crypto.randomUUID()],
   ])("calls %s: told once, or an error", async (call, run) => {
     const definition = make((p) => Promise.resolve(run() !== undefined && p.now() > 0));
-    const worker = cluster.worker({ processes: [definition], warn, guard: "warn" });
+    const worker = cluster.worker({ workflows: [definition], warn, guard: "warn" });
     for (let n = 0; n < 2; n++) await cluster.client.result(await cluster.client.start(definition, null));
     expect(warnings).toEqual([expect.stringContaining(call)]);
     worker.kill();
-    cluster.worker({ processes: [definition], warn });
+    cluster.worker({ workflows: [definition], warn });
     const started = await cluster.client.start(definition, null);
     await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "not_durable" });
   });
@@ -109,25 +109,25 @@ describe("versions", () => {
   const v2 = make(async (p) => (await p.sleep("2h"), "new"), 2);
 
   test("P19 a process stays with its own", async () => {
-    cluster.worker({ processes: [v1, v2] });
+    cluster.worker({ workflows: [v1, v2] });
     const [first, second] = [await cluster.client.start(v1, null), await cluster.client.start(v2, null)];
     await cluster.advance("2h");
     expect([await cluster.client.result(first), await cluster.client.result(second)]).toEqual(["old", "new"]);
   });
 
   test("one that a worker has not is left to another", async () => {
-    cluster.worker({ processes: [v2], warn });
+    cluster.worker({ workflows: [v2], warn });
     const started = await cluster.client.start(v1, null);
     await cluster.untilQuiescent();
     expect(warnings[0]).toContain("only its versions 2");
-    cluster.worker({ processes: [v1] });
+    cluster.worker({ workflows: [v1] });
     await cluster.advance("2h");
     expect(await cluster.client.result(started)).toBe("old");
   });
 
   test("one may take over from another, with its carry", async () => {
     const count = (version: number, unit: number) =>
-      process<{ unit: number }, number>(
+      workflow<{ unit: number }, number>(
         "test",
         {
           version,
@@ -139,11 +139,11 @@ describe("versions", () => {
             return n >= 3 * input.unit ? p.done(n) : n + input.unit;
           }),
       );
-    const first = cluster.worker({ processes: [count(1, 1)] });
+    const first = cluster.worker({ workflows: [count(1, 1)] });
     const started = await cluster.client.start(count(1, 1), { unit: 1 });
     await cluster.advance("2m");
     first.kill();
-    cluster.worker({ processes: [count(2, 100)] });
+    cluster.worker({ workflows: [count(2, 100)] });
     await cluster.advance("1h");
     expect(await cluster.client.result(started)).toBe(300);
   });
@@ -151,7 +151,7 @@ describe("versions", () => {
 
 describe("codecs", () => {
   const key = (fill: number) => new Uint8Array(32).fill(fill);
-  const echo = process("test", { version: 1 }, async (p, secret: string) => {
+  const echo = workflow("test", { version: 1 }, async (p, secret: string) => {
     p.vars["shown"] = "yes";
     await p.sleep("1h");
     return p.step("echo", () => `${secret}!`);
@@ -161,7 +161,7 @@ describe("codecs", () => {
     const old = encrypted(key(1), "old");
     const client = cluster.newClient({ codec: old });
     const started = await client.start(echo, "the secret");
-    cluster.worker({ processes: [echo], codec: [encrypted(key(2), "new"), old] });
+    cluster.worker({ workflows: [echo], codec: [encrypted(key(2), "new"), old] });
     await cluster.untilQuiescent();
     const text = async () => JSON.stringify(await cluster.client.getState(started.id));
     expect(await text()).not.toContain("secret");
@@ -181,7 +181,7 @@ describe("codecs", () => {
     const codec = packed("upper", library);
     const client = cluster.newClient({ codec });
     const started = await client.start(echo, "a");
-    cluster.worker({ processes: [echo], codec });
+    cluster.worker({ workflows: [echo], codec });
     await cluster.advance("1h");
     expect(await client.result(started)).toBe("a!");
   });
@@ -191,7 +191,7 @@ describe("its end", () => {
   test("P17 what runs is finished, and nothing more taken", async () => {
     let finish: (() => void) | undefined;
     const slow = make((p) => p.step("slow", () => new Promise<string>((resolve) => (finish = () => resolve("done")))));
-    const worker = cluster.worker({ processes: [slow], linger: 0 });
+    const worker = cluster.worker({ workflows: [slow], linger: 0 });
     const started = await cluster.client.start(slow, null);
     await until(() => finish !== undefined);
     const stopped = worker.stop();
@@ -210,14 +210,14 @@ describe("its end", () => {
         ({ signal }) => (signals.push(signal), signals.length > 1 ? "done" : new Promise<string>(() => undefined)),
       ),
     );
-    const worker = cluster.worker({ processes: [slow], linger: 0, grace: "1s", lease: "1h" });
+    const worker = cluster.worker({ workflows: [slow], linger: 0, grace: "1s", lease: "1h" });
     const started = await cluster.client.start(slow, null);
     await until(() => signals.length > 0);
     const stopped = worker.stop();
     const end = cluster.time.now() + 1000;
     while ((cluster.time.nextMs ?? Infinity) <= end) cluster.time.step(cluster.time.nextMs ?? end);
     await stopped;
-    cluster.worker({ processes: [slow] });
+    cluster.worker({ workflows: [slow] });
     expect(await cluster.client.result(started)).toBe("done");
     expect(signals[0]?.aborted).toBe(true);
   });
@@ -233,7 +233,7 @@ test("a loop of many iterations keeps its state small", async () => {
   );
   let longest = 0;
   cluster.onRequest = ({ body }) => void (longest = Math.max(longest, body?.length ?? 0));
-  cluster.worker({ processes: [count] });
+  cluster.worker({ workflows: [count] });
   expect(await cluster.client.result(await cluster.client.start(count, null))).toBe(iterations);
   // The last 2 KiB of the timeline travel with it.
   expect(longest).toBeLessThan(3000);
@@ -254,7 +254,7 @@ test("a process of quick steps asks for nothing but to be stored", async () => {
   const quick = make(async (p) => {
     for (let n = 0; n < 50; n++) await p.step("quick", () => pass(100));
   });
-  cluster.worker({ processes: [quick] });
+  cluster.worker({ workflows: [quick] });
   await cluster.client.result(await cluster.client.start(quick, null));
   expect(looks.count).toBe(0);
 });
@@ -266,7 +266,7 @@ test("a worker samples the inboxes of runs that read no signal, 20 in 10 seconds
     return undefined;
   };
   const quick = make((p) => p.step("quick", () => 1));
-  cluster.worker({ processes: [quick] });
+  cluster.worker({ workflows: [quick] });
   for (let n = 0; n < 50; n++) {
     await cluster.client.result(await cluster.client.start(quick, null));
     await cluster.advance("100ms");
@@ -291,7 +291,7 @@ test("one that has a long step beside quick ones looks for news twice a second a
     await long;
     return n;
   });
-  cluster.worker({ processes: [quick] });
+  cluster.worker({ workflows: [quick] });
   const steps = await cluster.client.result(await cluster.client.start(quick, null, { id: "1" }));
   // The end of the long step, all the same: after two seconds at most, and the time that the requests took.
   expect(steps).toBeGreaterThanOrEqual(cancelAt);

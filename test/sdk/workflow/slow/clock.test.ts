@@ -1,6 +1,6 @@
 /** The clock of a run: it moves with steps and repairs, and each replay shows the same times. */
 import { beforeEach, expect, test } from "vitest";
-import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, dataOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -23,7 +23,7 @@ const slowStep = (p: ProcessContext) =>
 const untilDeadline = async (p: ProcessContext) => minutesOf((await p.select({ late: p.deadline("5m") })).at);
 
 function deploy(code: Code) {
-  return quietWorker({ processes: [process("job", { version: 1 }, code)] });
+  return quietWorker({ workflows: [workflow("job", { version: 1 }, code)] });
 }
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const result = () => cluster.complete(cluster.client.result("job/1"));
@@ -109,7 +109,7 @@ test.for([-3, 3])("a worker whose clock is %i hours off shows the time of the lo
     after: cluster.time.after.bind(cluster.time),
   };
   const code: Code = (p) => slowStep(p).then(() => Promise.all([replayed(p), untilDeadline(p)]));
-  quietWorker({ processes: [process("job", { version: 1 }, code)], clock });
+  quietWorker({ workflows: [workflow("job", { version: 1 }, code)], clock });
   await start();
   expect(await result()).toEqual([10, 15]);
 });

@@ -4,7 +4,7 @@
  */
 import { env } from "node:process";
 import { expect, test } from "vitest";
-import { process } from "../../../../sdk/sdk.js";
+import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 
 const iterations = Number(env["LOOP_ITERATIONS"] ?? 3000);
@@ -13,7 +13,7 @@ const perDay = 100;
 const dataBytesMax = 4096;
 
 /** Bills again and again, remembers the last ten receipts. */
-const subscription = process("subscription", { version: 1 }, async (p) => {
+const subscription = workflow("subscription", { version: 1 }, async (p) => {
   const first = { count: 0, total: 0, receipts: [] as string[] };
   return p.loop(first, async ({ count, total, receipts }, p) => {
     if (count === iterations) return p.done({ total, receipts });
@@ -40,7 +40,7 @@ test(`${iterations} iterations of a loop, and Data stays below 4 KB at every put
     moves += 1;
     return step(toMs);
   };
-  cluster.worker({ processes: [subscription] });
+  cluster.worker({ workflows: [subscription] });
   const started = await cluster.client.start(subscription, null);
   await cluster.advance(`${iterations / perDay} days`);
   const { total, receipts } = await cluster.client.result(started, { wait: 0 });

@@ -1,6 +1,6 @@
 /** The earlier event wins, even if the events belong to different branches. */
 import { describe, expect, test } from "vitest";
-import { process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -12,7 +12,7 @@ const tell = (value: unknown) => cluster.client.tell("job/1", "pay", value);
 const result = () => cluster.complete(cluster.client.result("job/1"));
 
 describe.for([0, 10])("with %i cached runs", (cached) => {
-  const deploy = (code: Code) => quietWorker({ processes: [process("job", { version: 1 }, code)], cached });
+  const deploy = (code: Code) => quietWorker({ workflows: [workflow("job", { version: 1 }, code)], cached });
 
   async function throughOutage(code: Code, values: { early: number[]; late: number[] }): Promise<void> {
     const first = deploy(code);

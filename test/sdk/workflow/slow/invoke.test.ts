@@ -129,7 +129,7 @@ test("the message aborts what the machine does, and so does a cancellation", asy
   const friend = friendMachine(
     (name, signal) => new Promise(() => signal.addEventListener("abort", () => aborted.push(name))),
   );
-  cluster.worker({ processes: [friend], newsAfter: 0 });
+  cluster.worker({ workflows: [friend], newsAfter: 0 });
   const save = async (id: string) => {
     const started = await cluster.client.start(friend, { id, name: id });
     await cluster.client.send(events(id).edit, null, hour);

@@ -2,14 +2,14 @@
  * What the service refuses or JSON loses in variables, migrations and details, and values that have too many parts.
  */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, object, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
 const quiet = { warn: () => undefined };
 const deep = (levels: number): unknown => (levels === 0 ? 1 : [deep(levels - 1)]);
-const echo = process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
+const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 const deadlock: Record<string, unknown> = {};
 deadlock["self"] = deadlock;
 const wrong: [string, unknown, RegExp][] = [
@@ -43,7 +43,7 @@ describe("W30 W33 in a variable", () => {
     const show = (o: ProcessContext, isWrong: boolean) =>
       void (o.vars[isWrong ? "wrong" : "right"] = isWrong ? value : 1);
     const box = object("box", { version: 1 }, { initial: () => 0, handlers: { show } });
-    quietWorker({ processes: [...box.processes] });
+    quietWorker({ workflows: [...box.workflows] });
     const call = async (isWrong: boolean) =>
       cluster.client.result(await cluster.client.start(box.of("1").show, isWrong));
     await expect(cluster.complete(call(true))).rejects.toThrow(message);
@@ -84,12 +84,12 @@ test("W33 details keep large integers as text, and a Map or a Set as a list", as
 
 test.each(["input", "carry"])("W33 a migration that gives a Map as the %s pauses the process", async (part) => {
   const run = (p: ProcessContext) => p.loop(0, (_, p) => p.recv<number>("in"));
-  const first = process("cart", { version: 1 }, run);
-  const worker = quietWorker({ processes: [first] });
+  const first = workflow("cart", { version: 1 }, run);
+  const worker = quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, null);
   await cluster.untilQuiescent();
   await worker.stop();
-  quietWorker({ processes: [process<unknown>("cart", { version: 2, migrate: () => ({ [part]: new Map() }) }, run)] });
+  quietWorker({ workflows: [workflow<unknown>("cart", { version: 2, migrate: () => ({ [part]: new Map() }) }, run)] });
   await cluster.client.send("in", 1);
   await cluster.untilQuiescent();
   expect((await cluster.client.getState(id)).PausedReason).toMatch(new RegExp(`the ${part} .* cannot hold a Map`));
@@ -97,11 +97,11 @@ test.each(["input", "carry"])("W33 a migration that gives a Map as the %s pauses
 
 test("a codec writes what the service would refuse", async () => {
   const codec = encrypted(new Uint8Array(16));
-  const all = process("all", { version: 1 }, async (p) => {
+  const all = workflow("all", { version: 1 }, async (p) => {
     const value = await p.call(echo, await p.step("make", () => [2 ** 60, deep(70)]));
     return p.loop(value, async (carry, p) => (await p.sleep(1), p.done(carry)));
   });
-  quietWorker({ processes: [all, echo], codec });
+  quietWorker({ workflows: [all, echo], codec });
   const client = cluster.newClient({ codec });
   expect(await cluster.complete(client.result(await client.start(all)))).toEqual([2 ** 60, deep(70)]);
 });

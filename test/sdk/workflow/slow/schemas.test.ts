@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import type { ProcessRef } from "../../../../sdk/client.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { accepts, activity, channel, external, Failure, implement, ingress } from "../../../../sdk/sdk.js";
-import { object, process, service, type ProcessContext, type StandardSchema } from "../../../../sdk/sdk.js";
+import { object, workflow, service, type ProcessContext, type StandardSchema } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ alwaysReplay: true });
@@ -61,20 +61,20 @@ const hold = async (p: ProcessContext, value: unknown) => (await p.sleep("1s"), 
 
 test("every handler gets the output of an asynchronous schema, from outside and from code", async () => {
   const [one, outside, code, output] = [schema(toCents, true), 3, 300, 300];
-  const alone = process("alone", { version: 1 }, accepts(one, hold));
+  const alone = workflow("alone", { version: 1 }, accepts(one, hold));
   const shop = service("shop", { version: 1 }, { take: accepts(one, hold) });
   const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
   const task = activity<unknown, unknown>("tasks", "take", { accepts: one });
   const refs = [alone, shop.handlers.take, box.of("a").take, task] as ProcessRef<unknown, unknown>[];
-  const caller = process("caller", { version: 1 }, async (p) => {
+  const caller = workflow("caller", { version: 1 }, async (p) => {
     const results = [await p.spawn(external(box.of("a").take), outside, { startAt: p.now() + 1000 }).result];
     for (const ref of refs) results.push(await p.call(ref, code), await p.call(external(ref), outside));
     return results;
   });
-  const workflows = [alone, caller, ...shop.processes, ...box.processes, ...scheduler.processes];
+  const workflows = [alone, caller, ...shop.workflows, ...box.workflows, ...scheduler.workflows];
   const warnings: string[] = [];
   quietWorker({
-    processes: workflows,
+    workflows,
     activities: [implement(task, (value) => value)],
     warn: (one) => void warnings.push(one),
   });
@@ -104,9 +104,9 @@ test("every handler gets the output of an asynchronous schema, from outside and 
 
 describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
   test("a workflow and an object get the output", async () => {
-    const alone = process("alone", { version: 1 }, accepts(one, hold));
+    const alone = workflow("alone", { version: 1 }, accepts(one, hold));
     const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
-    quietWorker({ processes: [alone, ...box.processes] });
+    quietWorker({ workflows: [alone, ...box.workflows] });
     for (const ref of [alone, box.of("a").take])
       expect([await run(ref, code), await run(external(ref), outside)]).toEqual([output, output]);
   });
@@ -145,8 +145,8 @@ test("code gives the output of a schema that renames and converts members, and n
     return issues.length > 0 ? { issues } : { value: { name: first_name, cents: toCents(euros), at: new Date(text) } };
   };
   const order: StandardSchema = { "~standard": { version: 1, vendor: "test", validate } };
-  const one = process("order", { version: 1 }, accepts(order, hold));
-  quietWorker({ processes: [one] });
+  const one = workflow("order", { version: 1 }, accepts(order, hold));
+  quietWorker({ workflows: [one] });
   const output = { name: "A", cents: 300, at: new Date(text) };
   expect(await run(one, output)).toEqual(output);
   for (const wrong of [
@@ -166,8 +166,8 @@ test("a retry keeps the output, and applies the schema to an input that it has r
     if (!isUp) throw new Failure("a child had a wrong input", { code: "invalid_value" });
     return cents;
   });
-  const one = process("pay", { version: 1 }, pay);
-  cluster.worker({ processes: [one], warn: () => undefined });
+  const one = workflow("pay", { version: 1 }, pay);
+  cluster.worker({ workflows: [one], warn: () => undefined });
   const { id } = await cluster.client.start(external(one), 3);
   for (const mend of [() => (isAllowed = true), () => (isUp = true)]) {
     await expect(cluster.complete(cluster.client.result(id))).rejects.toMatchObject({ code: "invalid_value" });
@@ -181,8 +181,8 @@ test("a retry keeps the output, and applies the schema to an input that it has r
 test("the output is stored before the first step begins", async () => {
   let finish: (() => void) | undefined;
   const work = (p: ProcessContext) => p.step("work", () => new Promise<void>((resolve) => (finish = resolve)));
-  const one = process("pay", { version: 1 }, accepts(schema(toCents), work));
-  quietWorker({ processes: [one] });
+  const one = workflow("pay", { version: 1 }, accepts(schema(toCents), work));
+  quietWorker({ workflows: [one] });
   const { id } = await cluster.client.start(external(one), 3);
   await until(() => finish !== undefined);
   const { Data } = await cluster.client.getState(id);
@@ -194,8 +194,8 @@ test("the output is stored before the first step begins", async () => {
 test("the key of a limit is made of the output", async () => {
   const keys = new Set<unknown>();
   const concurrency = { limit: 1, key: (cents: unknown) => (keys.add(cents), "all") };
-  const one = process("pay", { version: 1, concurrency }, accepts(schema(toCents), hold));
-  quietWorker({ processes: [one] });
+  const one = workflow("pay", { version: 1, concurrency }, accepts(schema(toCents), hold));
+  quietWorker({ workflows: [one] });
   expect(await run(external(one), 3)).toBe(300);
   await expect(run(external(one), "three")).rejects.toMatchObject({ code: "invalid_value" });
   expect([...keys]).toEqual([300]);

@@ -2,7 +2,7 @@
  * Parts of a process with a time limit, and parts that a cancellation does not interrupt; deadlines and limits.
  */
 import { describe, expect, test } from "vitest";
-import { process, type Failure, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type Failure, type ProcessContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, start, startAndSettle, useTestCluster } from "../../cluster-fixture.js";
 
@@ -16,7 +16,7 @@ const note = (p: ProcessContext, what: string) => p.step(what, () => void (log.i
 /** Explores `run`, which is cancelled after 10 s. Gives all that it has done, and its results. */
 async function cancelled(run: (p: ProcessContext) => Promise<unknown>) {
   const ends = new Set<string>();
-  const definition = process<null, unknown>("part", { version: 1 }, run);
+  const definition = workflow<null, unknown>("part", { version: 1 }, run);
   const scenario = async ({ client, time }: typeof cluster) => {
     log = [];
     const started = await client.start(definition, null);
@@ -89,7 +89,7 @@ describe("a scope", () => {
   });
 
   test("loses no message that comes with the end of its time", async () => {
-    const part = process("part", { version: 1 }, async (p) => {
+    const part = workflow("part", { version: 1 }, async (p) => {
       const seen: unknown[] = [];
       const receiving = p.scope(
         async (p) => {
@@ -100,13 +100,13 @@ describe("a scope", () => {
       );
       return [await receiving.then(() => "done", codeOf), ...seen];
     });
-    const worker = cluster.worker({ processes: [part], cached: 0 });
+    const worker = cluster.worker({ workflows: [part], cached: 0 });
     const started = await cluster.client.start(part, null);
     await cluster.untilQuiescent();
     await cluster.complete(worker.stop());
     await cluster.advance("2s");
     await cluster.client.send("jobs", 1);
-    cluster.worker({ processes: [part], cached: 0 });
+    cluster.worker({ workflows: [part], cached: 0 });
     expect(await cluster.complete(cluster.client.result(started))).toEqual(["timeout", 1]);
   });
 });

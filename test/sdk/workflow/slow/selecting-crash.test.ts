@@ -1,11 +1,11 @@
 /** A step and a message race in a select while workers die. */
 import { expect, expectTypeOf, test } from "vitest";
-import { process } from "../../../../sdk/sdk.js";
+import { workflow } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 
 test("a step that ends, or a message that comes at the same moment: one wins, and the message is not lost", async () => {
   const winners = new Set<string>();
-  const render = process("render", { version: 1 }, async (p, stop: string) => {
+  const render = workflow("render", { version: 1 }, async (p, stop: string) => {
     const first = await p.select({ done: p.step("render", () => "pdf"), stop: p.recv<number>(stop) });
     expectTypeOf(first.tag).toEqualTypeOf<"done" | "stop">();
     if (first.tag === "stop") return ["stop", first.ok && first.value];

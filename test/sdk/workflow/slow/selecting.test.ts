@@ -2,7 +2,7 @@
  * Steps and threads as cases of a select: the first event wins, the others are aborted, and no message is lost.
  */
 import { expect, test } from "vitest";
-import { Failure, process } from "../../../../sdk/sdk.js";
+import { Failure, workflow } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, start, until, useTestCluster } from "../../cluster-fixture.js";
 
@@ -25,7 +25,7 @@ test("a step that loses is aborted, and the process does not wait for it", async
 
 test("a thread that loses stops at its wait, with its threads, loops and steps", async () => {
   const charged = new Set<string>();
-  const race = process("race", { version: 1 }, async (p) => {
+  const race = workflow("race", { version: 1 }, async (p) => {
     const slow = p.go(async (p) => {
       void p.go(async (p) => {
         await p.sleep("3s");
@@ -52,17 +52,17 @@ test("a thread that loses stops at its wait, with its threads, loops and steps",
 });
 
 test("a thread that ends, and a message, both while no worker is there: the message wins", async () => {
-  const race = process("race", { version: 1 }, async (p) => {
+  const race = workflow("race", { version: 1 }, async (p) => {
     const first = await p.select({ thread: p.go((p) => p.sleep("1s")), message: p.recv("message") });
     await p.sleep("1s");
     return first.tag;
   });
-  const worker = cluster.worker({ processes: [race], cached: 0 });
+  const worker = cluster.worker({ workflows: [race], cached: 0 });
   const started = await cluster.client.start(race, null);
   await cluster.untilQuiescent();
   await cluster.complete(worker.stop());
   await cluster.advance("2s");
   await cluster.client.send("message", null);
-  cluster.worker({ processes: [race], cached: 0 });
+  cluster.worker({ workflows: [race], cached: 0 });
   expect(await cluster.complete(cluster.client.result(started))).toBe("message");
 });

@@ -1,6 +1,6 @@
 /** The branches of a run that fails or is cancelled stop before its compensations, also while workers die. */
 import { expect, test } from "vitest";
-import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
@@ -11,7 +11,7 @@ const note = (p: ProcessContext, what: string) => p.step(what, () => void (log.a
 /** Explores a process that undoes something in the end, and returns what happened outside in each run. */
 async function explored(run: (p: ProcessContext) => Promise<unknown>, code: string, cancelled?: string) {
   const logs = new Set<string>();
-  const definition = process<null, unknown>("order", { version: 1 }, (p) => {
+  const definition = workflow<null, unknown>("order", { version: 1 }, (p) => {
     p.defer(async () => {
       await note(p, "undo");
       await p.sleep("1h");

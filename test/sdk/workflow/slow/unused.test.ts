@@ -1,6 +1,6 @@
 /** A signal that a branch or a race has taken is handled once, returns to its inbox, or is shown as unread. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -37,7 +37,7 @@ const beside =
 
 function deploy(code: Code, cached = 0) {
   const warn = (text: string) => void warnings.push(text);
-  return quietWorker({ processes: [process("job", { version: 1 }, code)], warn, cached });
+  return quietWorker({ workflows: [workflow("job", { version: 1 }, code)], warn, cached });
 }
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const tell = (value: unknown, name = "coupon") => cluster.client.tell("job/1", name, value);

@@ -2,13 +2,13 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { RunningData } from "../../../../runs/format/run.js";
 import type { ProcessContext } from "../../../../sdk/workflow/context.js";
-import { process as durable } from "../../../../sdk/sdk.js";
+import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 
 type Step = (name: string) => PromiseLike<unknown>;
 type Iteration = (p: ProcessContext, step: Step, n: number) => Promise<unknown>;
 
-const child = durable("child", { version: 1 }, (p, n: number) => p.step("work", () => n));
+const child = workflow("child", { version: 1 }, (p, n: number) => p.step("work", () => n));
 
 /** The requests and log entries of a run. Each step checks that the service knows of it. */
 async function costOf(iteration: Iteration, count: number): Promise<{ requests: number; entries: number }> {
@@ -18,7 +18,7 @@ async function costOf(iteration: Iteration, count: number): Promise<{ requests: 
   const unrecorded: string[] = [];
   let recorded: readonly string[] = [];
   let requests = 0;
-  const looping = durable("looping", { version: 1 }, async (p) => {
+  const looping = workflow("looping", { version: 1 }, async (p) => {
     const step: Step = (name) => p.step(name, () => recorded.includes(`step ${name}`) || unrecorded.push(name));
     for (let n = 0; n < count; n++) await iteration(p, step, n);
   });
