@@ -2,7 +2,7 @@
  * An unreliable external service for tests of side effects. `POST /<what>?key=<key>` has an effect only once for each
  * key.
  *
- * Every seventh request is refused without an effect. For every eleventh effect the answer is lost, so the client has
+ * Every seventh request is refused without an effect. For every eleventh effect the response is lost, so the client has
  * to repeat the request with the same key.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";

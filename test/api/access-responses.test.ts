@@ -1,5 +1,5 @@
 /**
- * What a token gets back: no name, value or remembered answer of others, and its own first answer also at its limits.
+ * What a token gets back: no name, value or remembered answer of others, and its own first response also at its limits.
  */
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import type { PutCommand } from "../../select/command.js";
@@ -94,7 +94,7 @@ test("a channel shows only owners that the token may read", async () => {
 });
 
 describe("at the limit of states", () => {
-  test("a repetition gets its first answer, and a state that exists says so", async () => {
+  test("a repetition gets its first response, and a state that exists says so", async () => {
     api.use({ a: "states=3 write a: a:1" });
     await ask("a", "PUT /state/a:1", ready, "create");
     const { Lock } = (await ask("a", "POST /state/a:1/lock")).body;
@@ -110,7 +110,7 @@ describe("at the limit of states", () => {
     expect((await ask("a", "GET /state/a:4")).status).toBe(404);
   });
 
-  test("the answer of a callback is refused, and shares the count with requests", async () => {
+  test("the response of a callback is refused, and shares the count with requests", async () => {
     api.use({ a: "states=2 write a:" });
     await ask("a", "PUT /state/a:1", { Callback: { Type: 1, URI: "http://127.0.0.1/" } });
     const { node } = api.server;

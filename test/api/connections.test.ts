@@ -31,7 +31,7 @@ const ask = (request: string, body = ""): Promise<RawResponse> =>
     `${request} HTTP/1.1\r\n${host}Content-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
   );
 
-test("beyond the limit probes are answered, all else is refused, and the connection ends", async () => {
+test("beyond the limit probes are served, all else is refused, and the connection ends", async () => {
   for (const path of ["/healthz", "/readyz", "/metrics", "/healthz?x=1"]) {
     const { status, head } = await ask(`GET ${path}`);
     expect([path, status]).toEqual([path, 200]);
@@ -90,7 +90,7 @@ test("a connection that was opened ahead is idle: it can be used late, and makes
 test("connections beyond the spare ones are closed at once", async () => {
   const idle = Array.from({ length: 3 }, () => connect(local.port, "127.0.0.1"));
   await Promise.all(idle.map((socket) => once(socket, "connect")));
-  /** 0: closed without an answer. A reset connection is an error here. */
+  /** 0: closed without a response. A reset connection is an error here. */
   const status = () =>
     ask("GET /healthz").then(
       (response) => response.status,

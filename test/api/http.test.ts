@@ -1,5 +1,5 @@
 /**
- * The HTTP layer under attack, on one node: what each row of the security list is answered.
+ * The HTTP layer under attack, on one node: what each row of the security list is served.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Client } from "./behaviour/client.js";

@@ -1,5 +1,5 @@
 /**
- * The node in memory on the real clock, with backups and the answers of a cluster of one to changes of its members.
+ * The node in memory on the real clock, with backups and the responses of a cluster of one to changes of its members.
  */
 import { systemTime, type Time } from "../../cluster/environment.js";
 import type { Node } from "../../cluster/node.js";

@@ -68,7 +68,7 @@ test("a run shows none of its large results while it has megabytes of them", asy
   expect((await outputs()).Records?.slice(1).map(({ Output }) => Output)).toEqual([null, "b", null]);
 });
 
-test("clients that do not read large answers hold others up only until they lose their connections", async () => {
+test("clients that do not read large responses hold others up only until they lose their connections", async () => {
   const { server, ask } = await open({ unsentBytesMax: megabyte, unsentIdleMsMax: 1000 });
   await ask("PUT", "/state/small", { Data: 1 });
   // More than the kernel takes for a client that does not read.

@@ -106,7 +106,7 @@ describe("real answers have the shape that is documented", () => {
   afterAll(() => server.close());
   const http = new Client(() => ({ url: server.url, attemptsMax: 3 }));
 
-  /** No answer has a member that is not documented; errors may. */
+  /** No response has a member that is not documented; errors may. */
   function closed(): object {
     return Object.fromEntries(
       Object.entries(responseSchemas).map(([name, schema]) => {

@@ -8,7 +8,7 @@ import { expect } from "vitest";
 import { defaultVersion } from "../../protocol/frozen/features.js";
 
 export interface RawResponse {
-  /** 0: the connection was closed without an answer. */
+  /** 0: the connection was closed without a response. */
   readonly status: number;
   readonly head: string;
   readonly body: string;

@@ -1,6 +1,6 @@
 /**
- * The routes for runs of the test cluster, as a program without the SDK uses them. Each answer is held against its schema, and
- * searched for what no answer may show.
+ * The routes for runs of the test cluster, as a program without the SDK uses them. Each response is held against its schema, and
+ * searched for what no response may show.
  */
 import { Ajv } from "ajv";
 import { expect } from "vitest";
@@ -19,7 +19,7 @@ export interface Responded {
 }
 
 const ajv = new Ajv({ strict: false, validateFormats: false });
-// No answer has a member that is not documented. Errors may.
+// No response has a member that is not documented. Errors may.
 const close = (name: string, value: { readonly properties?: object } | null) =>
   value?.properties && name !== "Problem" ? { ...value, additionalProperties: false } : value;
 const document = JSON.parse(JSON.stringify(openapiDocument()), close) as { readonly paths: object };

@@ -34,7 +34,7 @@ test("one select gets a database slot and 800 tokens, or times out", async () =>
   expect((await ask("GET /state/second")).body).toMatchObject({ Status: "pending" });
 });
 
-test("a take that waits can be sent back as it was answered", async () => {
+test("a take that waits can be sent back as it was served", async () => {
   const Needs = [{ Limit: "a", Key: "k", Full: "replace", Default: { Count: 0, Period: 0.5 } }];
   const take = { Needs, As: "start", Evict: { Chan: "c", Value: { by: 1 } }, Revocable: true, NotBefore: 1 };
   await ask("PUT /state/s", taking(take));

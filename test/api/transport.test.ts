@@ -16,7 +16,7 @@ async function startSecure(headersTimeoutMs: number) {
   return local;
 }
 
-test("a connection whose TLS handshake is late is closed without an answer", async () => {
+test("a connection whose TLS handshake is late is closed without a response", async () => {
   const { port } = await startSecure(50);
   expect(await connect(port, "127.0.0.1").toArray()).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /**
- * The translators: tables of what a case, a time, a name may be, and of what an answer looks like.
+ * The translators: tables of what a case, a time, a name may be, and of what a response looks like.
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -125,7 +125,7 @@ const state: State = {
   },
 };
 
-describe("a hand-out", () => {
+describe("a delivery", () => {
   const one = '{"Select":"1","Case":0,"Op":1,"Chan":"c","Data":1.50,"Ok":true,"At":9,"Index":4}';
   const two = '{"Select":"2","Case":1,"Op":3,"Ok":true,"At":8,"Index":4}';
 
@@ -147,7 +147,7 @@ describe("a hand-out", () => {
     );
   });
 
-  test("returned by a callback it is a put-back under its lock", () => {
+  test("returned by a callback it is a commit under its lock", () => {
     const command = parseReturned(state, raw('{"ID":"a/b","Data":2.0,"Lock":"t","Selects":[{"ID":"3","Cases":[]}]}'));
     expect(command).toEqual({
       ...{ kind: "put", id: "a/b", lock: "t", data: raw("2.0"), selects: [{ id: "3", cases: [], choice: "random" }] },

@@ -42,7 +42,7 @@ describe("HTTP", () => {
     expect((await connection.request("GET", "/")).body.toString()).toBe("GET / - ");
   });
 
-  test("rejects an answer without Content-Length", async () => {
+  test("rejects a response without Content-Length", async () => {
     const connection = await http((_, response) => {
       response.write("a");
       response.end("b");

@@ -38,7 +38,7 @@ class Time implements Clock {
 test("in an open loop, a stall delays every request that should have begun during it", async () => {
   const time = new Time();
   const samples = new Samples({ fromMs: 0, toMs: 1000 });
-  // One connection, 10 requests per second; the third is answered after 450 ms, all others at once.
+  // One connection, 10 requests per second; the third is served after 450 ms, all others at once.
   const step = async (_: number, __: number, round: number) => {
     if (round === 2) await time.after(450);
     return 1;
@@ -60,7 +60,7 @@ test("in a closed loop, the same stall delays only one request", async () => {
   expect(samples.latenciesMs.filter((ms) => ms > 50)).toEqual([450]);
 });
 
-test("a request without an answer counts with the time that it has waited", async () => {
+test("a request without a response counts with the time that it has waited", async () => {
   const time = new Time();
   const samples = new Samples({ fromMs: 0, toMs: 300 });
   const step = () => new Promise<number>(() => undefined);

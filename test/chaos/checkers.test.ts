@@ -33,14 +33,14 @@ describe("the order of log indices", () => {
     expect(kinds(checkOrder([at(5, 0, 1), at(5, 2, 3, true)]))).toEqual(["reordered"]);
   });
 
-  test("does not include operations without an answer", () => {
+  test("does not include operations without a response", () => {
     const unknown: Operation = { ...at(9, 0, Infinity), end: "info" };
     expect(checkOrder([unknown, at(4, 2, 3)])).toEqual([]);
   });
 });
 
 describe("a history", () => {
-  test("keeps an operation unknown when its first try had no answer and its second one failed", () => {
+  test("keeps an operation unknown when its first try had no response and its second one failed", () => {
     const history = new History();
     const ended = history.begin("c", "PUT /state", true);
     ended("info");

@@ -53,7 +53,7 @@ export class Engine {
     return new Promise((resolve, reject) => this.queue.push({ command, resolve, reject }));
   };
 
-  /** The listener is called before the answer to the same entry, as in a real node. */
+  /** The listener is called before the response to the same entry, as in a real node. */
   listen(listener: (applied: Applied, at: { index: number; command: Command }) => void): void {
     this.#listeners.push(listener);
   }

@@ -77,7 +77,7 @@ export class Network {
     this.#connect(from, to);
   }
 
-  /** Opens the link from `from` to `to`, if both accept it. The other node then opens its own link for the answers. */
+  /** Opens the link from `from` to `to`, if both accept it. The other node then opens its own link for the responses. */
   #connect(from: string, to: string): void {
     const [dialing, dialed] = [this.#ends.get(from), this.#ends.get(to)];
     if (dialing === undefined || dialed === undefined || !this.#reaches(from, to)) return;

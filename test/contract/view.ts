@@ -30,7 +30,7 @@ export function viewContract(name: string, open: () => Promise<ViewUnderTest>): 
     });
     afterEach(() => subject.close());
 
-    test.each(values)("gives back %j, before and after it settles", async (value) => {
+    test.each(values)("releases %j, before and after it settles", async (value) => {
       subject.view.put("s\0k", value);
       expect(subject.view.get("s\0k")).toEqual(value);
       await subject.settle();

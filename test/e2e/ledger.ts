@@ -21,7 +21,7 @@ export interface Contents {
 
 export class Ledger {
   readonly prefix = `ledger-${randomBytes(4).toString("hex")}-`;
-  /** Names of the acknowledged writes, both states and values, in the order of their answers. */
+  /** Names of the acknowledged writes, both states and values, in the order of their responses. */
   readonly acknowledged: string[] = [];
   /** By node, the last state whose creation it has acknowledged. The node has applied that write. */
   readonly lastStateAt = new Map<string, string>();

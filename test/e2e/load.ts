@@ -21,7 +21,7 @@ export interface Written {
 const paceMs = 10;
 const retryMs = 20;
 const nameBytes = 480;
-/** Longer than a node needs for any answer. */
+/** Longer than a node needs for any response. */
 const tryMs = 15_000;
 /** One in this many writes sends a value to a channel. The others create states. */
 const sendEvery = 4;

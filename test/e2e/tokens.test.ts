@@ -55,7 +55,7 @@ test("processes and objects need their own names only", async () => {
   await expect(clientOf("wrong").getState("order/1")).rejects.toSatisfy((error) => isSlctError(error, "unauthorized"));
 });
 
-test("the answer of a callback has the rights of the token that has set it", async () => {
+test("the response of a callback has the rights of the token that has set it", async () => {
   const receiver = createServer((request, response) => {
     request.resume();
     const spawned = request.url === "/inside" ? "order/spawned" : "payment/1";

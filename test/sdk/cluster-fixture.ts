@@ -1,5 +1,5 @@
 /**
- * One cluster in memory for each test of a file, and a process to run on it.
+ * One cluster in memory for each test of a file, and a run to run on it.
  */
 import { afterEach, beforeEach } from "vitest";
 import type { RunningData } from "../../runs/format/run.js";
@@ -21,12 +21,12 @@ export function useTestCluster(options?: TestClusterOptions): void {
 }
 
 export interface Started<T> {
-  /** ID of the process' state. */
+  /** ID of the run' state. */
   readonly id: string;
   readonly result: () => Promise<T>;
 }
 
-/** Starts `run` as a process with the key 1, on a worker that keeps no process in memory. */
+/** Starts `run` as a run with the key 1, on a worker that keeps no run in memory. */
 export async function start<T>(
   run: (p: ProcessContext) => PromiseLike<T>,
   options: Omit<WorkerOptions, "processes" | "codec"> = {},
@@ -37,7 +37,7 @@ export async function start<T>(
   return { id: started.id, result: () => cluster.client.result(started) };
 }
 
-/** As {@link start}, and runs the process until it waits or has ended. A warning fails the test. */
+/** As {@link start}, and runs the run until it waits or has ended. A warning fails the test. */
 export async function startAndSettle<T>(run: (p: ProcessContext) => PromiseLike<T>): Promise<Started<T>> {
   const started = await start(run, {
     warn: (message) => {
@@ -48,7 +48,7 @@ export async function startAndSettle<T>(run: (p: ProcessContext) => PromiseLike<
   return started;
 }
 
-/** The stored data of a process that has not ended. */
+/** The stored data of a run that has not ended. */
 export async function dataOf(id: string): Promise<RunningData> {
   return (await cluster.client.getState(id)).Data as unknown as RunningData;
 }
@@ -67,7 +67,7 @@ export async function until(condition: () => boolean): Promise<void> {
   }
 }
 
-/** Starts a worker that keeps no process in memory, and does not print failures. */
+/** Starts a worker that keeps no run in memory, and does not print failures. */
 export function quietWorker(options: Omit<WorkerOptions, "client">) {
   return cluster.worker({ cached: 0, warn: () => undefined, ...options });
 }

@@ -27,7 +27,7 @@ function open(version: number, more: object = {}, { retryMs, ...own }: Own = {})
 
 const stateOf = ({ view }: TestEngine) => view.get(keys.state("a")) as State;
 
-/** Hands out the state to a dispatcher. @returns its lock */
+/** Delivers the state to a dispatcher. @returns its lock */
 function deliver(engine: TestEngine): string {
   const byCallback = { kind: "demand", for: "callback", prefix: "", max: 1, leaseMs: 5000, park: false } as const;
   engine.run({ ...byCallback, ref: ref(engine.index) });
@@ -83,7 +83,7 @@ describe("a callback that fails is tried", () => {
     expect(stateOf(engine)).toMatchObject({ lastError: "answered 500", ...(paused && { paused }) });
   });
 
-  test("the time starts again after a put-back and after a resume", () => {
+  test("the time starts again after a commit and after a resume", () => {
     const engine = open(newestVersion, { callbackRetryMs: dayMs });
     fail(engine, dayMs - 1);
     engine.run(put("a", [now("2")], { lock: deliver(engine), callback }));
@@ -149,7 +149,7 @@ describe("the callback of a paused state", () => {
   });
 });
 
-describe("a node that puts back the answer of a callback", () => {
+describe("a node that commits the response of a callback", () => {
   const commit = (lock: string, selects = [now("2")]): Command =>
     put("a", selects, { lock, callback, again: { leaseMs: 5000 } });
 

@@ -88,7 +88,7 @@ test("a few are woken by the entry itself", () => {
   expect(resolved(engine)).toBe(releasedMax);
 });
 
-test("the answer shows a channel where nobody waits", () => {
+test("the response shows a channel where nobody waits", () => {
   const engine = open(newestVersion);
   for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv("c")]));
   expect(engine.answer(close)).toMatchObject({ chan: { recvq: { count: 0 }, sendq: { count: 0 }, closed: {} } });

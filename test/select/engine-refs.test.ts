@@ -7,7 +7,7 @@ import type { PendingRecord } from "../../select/leases/pending.js";
 import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-fixture.js";
 
 describe("plain requests", () => {
-  test("a repetition waits together with the first one, and both are answered", () => {
+  test("a repetition waits together with the first one, and both are served", () => {
     const engine = new TestEngine();
     expect(engine.answer(receive(ref(1), "r"))).toEqual({ kind: "parked" });
     expect(engine.run(receive(ref(2), "r")).outcome).toEqual({ ok: true, answer: { kind: "parked" }, repeated: true });
@@ -27,7 +27,7 @@ describe("plain requests", () => {
     expect(engine.census()).toEqual({});
   });
 
-  test("when the time of one is up, all of them are answered", () => {
+  test("when the time of one is up, all of them are served", () => {
     const engine = new TestEngine();
     engine.run(receive(ref(1), "r"));
     engine.run(receive(ref(2), "r"));
@@ -131,7 +131,7 @@ describe("demands", () => {
     },
   );
 
-  test("PUT ?wait is answered when its state is deleted", () => {
+  test("PUT ?wait is served when its state is deleted", () => {
     const engine = new TestEngine();
     const wait = { ref: ref(1), leaseMs: 1000 };
     expect(engine.answer(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "parked" });
@@ -160,7 +160,7 @@ describe("demands", () => {
     });
   });
 
-  test("a repeated put-back can wait again", () => {
+  test("a repeated commit can wait again", () => {
     const engine = new TestEngine();
     engine.run(put("a", [now()]));
     const lock = engine.hand();

@@ -1,5 +1,5 @@
 /**
- * `npm run bench`: measures a cluster under load, checks every answer, prints tables, and writes the figures
+ * `npm run bench`: measures a cluster under load, checks every response, prints tables, and writes the figures
  * as JSON. See docs/performance.md.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

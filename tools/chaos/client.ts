@@ -1,5 +1,5 @@
 /**
- * A client that follows the protocol. It uses short timeouts, goes to the next node when one does not answer, and
+ * A client that follows the protocol. It uses short timeouts, goes to the next node when one does not respond, and
  * repeats a request with the same Request-Id until the outcome is known. The history of the run records every
  * operation.
  */
@@ -67,7 +67,7 @@ export class ChaosClient {
   }
 
   /**
-   * Sends the request once, to one node. @returns an Error when there was no answer
+   * Sends the request once, to one node. @returns an Error when there was no response
    * @param timeoutMs default: the wait and 2.5 s
    */
   async once(method: string, path: string, request: Request = {}, timeoutMs?: number): Promise<Reply | Error> {
@@ -128,7 +128,7 @@ export class ChaosClient {
   }
 }
 
-/** Whether the answer says that nothing was done. */
+/** Whether the response says that nothing was done. */
 export function isUntouched(status: number, text: string): boolean {
   return status === 503 && /"code":"(no_leader|overloaded)"/.test(text);
 }

@@ -235,7 +235,7 @@ export class ChaosCluster {
     if (this.isUp(id)) await Promise.race([this.#running(id).ask({ arm: armed }), pause(armMsMax)]);
   }
 
-  /** The status that the node reports for itself; undefined when it does not answer. */
+  /** The status that the node reports for itself; undefined when it does not respond. */
   async status(id: string): Promise<NodeOut | undefined> {
     if (!this.isUp(id)) return undefined;
     return (await readCluster(this.apiOf(id)))?.find(({ ID }) => ID === id);

@@ -80,7 +80,7 @@ async function repeated(what: string, attempt: () => Promise<boolean>): Promise<
   }
 }
 
-/** The status; undefined when there was no answer. */
+/** The status; undefined when there was no response. */
 async function request(url: string, method: string, body?: object): Promise<number | undefined> {
   try {
     const init = { method, signal: AbortSignal.timeout(requestMs) };

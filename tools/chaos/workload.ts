@@ -1,4 +1,4 @@
-/** A workload sends requests until it is stopped, then reports what was wrong with the answers. */
+/** A workload sends requests until it is stopped, then reports what was wrong with the responses. */
 import { setTimeout as pause } from "node:timers/promises";
 
 /** The kinds of violation. */
@@ -19,7 +19,7 @@ export const kinds = [
   "overlap",
   /** Not done, although all faults are over. */
   "stuck",
-  /** An answer that the rules do not allow. */
+  /** A response that the rules do not allow. */
   "wrong",
 ] as const;
 export type Kind = (typeof kinds)[number];
@@ -67,7 +67,7 @@ export function loops(
   };
 }
 
-/** The violation for an answer that the rules do not allow. */
+/** The violation for a response that the rules do not allow. */
 export function wrong(what: string, reply: { readonly status: number; readonly body: unknown }): Violation {
   return { kind: "wrong", what: `${what}: ${reply.status} ${JSON.stringify(reply.body)}` };
 }

@@ -51,7 +51,7 @@ export interface Definition {
 
 export const ratePeriodMs = 120_000;
 
-/** How a call of the bank fails while the bank is broken. Only a call that loses its answer has an effect. */
+/** How a call of the bank fails while the bank is broken. Only a call that loses its response has an effect. */
 export type Flaw = "declines" | "is down" | "loses its answer";
 
 export interface Effect {
@@ -64,7 +64,7 @@ export interface Effect {
 
 /** A refund that `p.defer` registers. */
 export interface Compensation {
-  /** It is registered before its charge, so it also refunds a charge whose answer was lost. */
+  /** It is registered before its charge, so it also refunds a charge whose response was lost. */
   readonly isEarly?: boolean | undefined;
   readonly fails?: Flaw | undefined;
   readonly sleep?: Duration | undefined;

@@ -56,7 +56,7 @@ export async function tell(stage: Stage, number: number | undefined, count: numb
   }
 }
 
-/** The story continues while the caller waits for the answer. */
+/** The story continues while the caller waits for the response. */
 export async function ask(stage: Stage, number: number | undefined): Promise<void> {
   const run = await listener(stage, "request", number);
   if (run === undefined) return;

@@ -33,7 +33,7 @@ export class Stage {
   readonly bank: Bank;
   readonly fleet: Fleet;
   readonly client: Client;
-  /** The next write of the client loses its answer. */
+  /** The next write of the client loses its response. */
   losesAnswer = false;
   readonly #readOutputs = new Set<string>();
   #numbers = 0;

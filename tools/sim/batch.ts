@@ -69,7 +69,7 @@ export async function shrinkApart(
 async function perform(worker: string, task: Task, onResponse: (response: unknown) => void): Promise<void> {
   const child = fork(worker, [JSON.stringify(task)]);
   child.on("message", onResponse);
-  // The channel closes after the last answer has arrived.
+  // The channel closes after the last response has arrived.
   const [[code]] = (await Promise.all([once(child, "exit"), once(child, "disconnect")])) as [[number | null], []];
   if (code !== 0) throw new Error(`a process of the simulation ended with code ${code}`);
 }

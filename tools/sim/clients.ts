@@ -3,7 +3,7 @@
  * request at another node.
  *
  * Requests refer to states and channels that exist in the model at that moment, so that they affect each other. The
- * oracle checks the answers.
+ * oracle checks the responses.
  */
 import { SlctError } from "../../protocol/errors.js";
 import { invariant } from "../../protocol/frozen/invariant.js";

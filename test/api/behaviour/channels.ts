@@ -89,7 +89,7 @@ describe("§4 channels", () => {
     expect((await http.state(id)).Results).toMatchObject([{ Data: 7, Ok: false, Closed: true }]);
   });
 
-  test("a repeated Request-Id gets the first answer again, whatever waits on the name by then", async () => {
+  test("a repeated Request-Id gets the first response again, whatever waits on the name by then", async () => {
     const chan = unique("again");
     const once = { headers: { "Request-Id": unique("request") } };
     const closed = await http.call("POST", `${chanPath(chan)}/close`, undefined, once);
@@ -202,7 +202,7 @@ describe("§4 plain requests", () => {
     expect((await selected).body).toMatchObject({ Case: 1, Data: "x" });
   });
 
-  test("with a Request-Id a repeat gives the same Result: a lost answer loses no message", async () => {
+  test("with a Request-Id a repeat gives the same Result: a lost response loses no message", async () => {
     const chan = unique("once");
     await make(chan, 2);
     await http.send(chan, "first");

@@ -43,7 +43,7 @@ type Members = StateOut &
   ClusterOut &
   ResumedOut;
 
-/** Any member of any answer: assertions look into it without narrowing first. */
+/** Any member of any response: assertions look into it without narrowing first. */
 export interface Body extends Partial<Omit<Members, "Data" | "ID" | "Chan">> {
   readonly ID?: string;
   readonly Data?: Json;
@@ -137,7 +137,7 @@ export class Client {
     return delivery;
   }
 
-  /** A new state that is handed out at once, its select "1" resolved by its default. */
+  /** A new state that is delivered at once, its select "1" resolved by its default. */
   async held(id: string, more: object = {}): Promise<Body> {
     const created = await this.put(id, { Selects: [ready("1")], ...more });
     expect(created.status).toBe(201);

@@ -1,5 +1,5 @@
 /**
- * Protocol §2: put-back, PATCH, and what both apply in the same entry.
+ * Protocol §2: commit, PATCH, and what both apply in the same entry.
  */
 import { describe, expect, test } from "vitest";
 import { chanPath, expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.js";
@@ -63,7 +63,7 @@ describe("§2 put back", () => {
     expectProblem(response, 422, "select_dropped");
   });
 
-  test("an echo of what was handed out is unchanged, in every form of a case", async () => {
+  test("an echo of what was delivered is unchanged, in every form of a case", async () => {
     const id = unique("echo");
     const hour = Date.now() + 3_600_000;
     const Cases = [
@@ -110,7 +110,7 @@ describe("§2 put back", () => {
     expect(await http.state(id)).not.toHaveProperty("Data");
   });
 
-  test("a select that resolved after hand-out keeps its result, listed or not: pending at once", async () => {
+  test("a select that resolved after delivery keeps its result, listed or not: pending at once", async () => {
     for (const listed of [true, false]) {
       const { id, chan, held } = await heldWithWaiting();
       await http.send(chan, "late");
@@ -134,7 +134,7 @@ describe("§2 put back", () => {
     expectProblem(await http.put(id, { Lock, Selects: [kept(chan)], Cancel: ["2"] }), 400, "bad_request");
   });
 
-  test("reusing the ID of a select that resolved after hand-out: 400", async () => {
+  test("reusing the ID of a select that resolved after delivery: 400", async () => {
     const { id, chan, held } = await heldWithWaiting();
     await http.send(chan, "late");
     const response = await http.put(id, { Lock: held.Lock, Selects: [select("2", recv("another"))] });
@@ -167,12 +167,12 @@ describe("§2 put back", () => {
     expect(response.body).toMatchObject({ reason: "expired", Version: 3, LockUntil: null });
   });
 
-  test("a put-back on a missing state: 404", async () => {
+  test("a commit on a missing state: 404", async () => {
     expectProblem(await http.put(unique("nowhere"), { Lock: "x" }), 404, "not_found");
     expectProblem(await http.patch(unique("nowhere"), { Lock: "x" }), 404, "not_found");
   });
 
-  test("repeating the last accepted put-back is 200 with the same answer, however it is written", async () => {
+  test("repeating the last accepted commit is 200 with the same response, however it is written", async () => {
     const { id, chan, held } = await heldWithWaiting();
     const Lock = held.Lock;
     const first = await http.put(id, { Lock, Data: { a: 1 }, Selects: [kept(chan)] });

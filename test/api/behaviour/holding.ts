@@ -60,7 +60,7 @@ describe("§3 poll", () => {
     expect(second.Lock).not.toBe(first.Lock);
   });
 
-  test("Attempt restarts at 1 after a put-back", async () => {
+  test("Attempt restarts at 1 after a commit", async () => {
     const id = unique("attempt");
     await http.put(id, { Selects: [ready("1")] });
     await http.take(id, "&lease=1");
@@ -145,7 +145,7 @@ describe("§3 lock", () => {
     expect((await http.take(id)).Attempt).toBe(1);
   });
 
-  test("giving it back with a delay: not handed out before", async () => {
+  test("giving it back with a delay: not delivered before", async () => {
     const id = unique("delay");
     const held = await http.held(id);
     await http.delete(`${statePath(id)}/lock?delay=0.3`, undefined, { headers: { "Slct-Lock": held.Lock ?? "" } });
@@ -175,7 +175,7 @@ describe("§3 callback", () => {
     expectProblem(await http.put(unique("type"), { Callback: { Type: 2, URI: uri } }), 400, "bad_request");
   });
 
-  test("the next put-back may drop the callback", async () => {
+  test("the next commit may drop the callback", async () => {
     const id = unique("drop");
     const held = await http.held(id, { Selects: [ready("1"), parked("2")] });
     await http.put(id, { Lock: held.Lock, Callback: { Type: 1, URI: uri }, Selects: [parked("2")] });
@@ -204,7 +204,7 @@ describe("§2 a state that fails", () => {
 });
 
 describe("§3 pause and resume", () => {
-  test("a paused state is not handed out; its selects stay queued and resolve", async () => {
+  test("a paused state is not delivered; its selects stay queued and resolve", async () => {
     const [id, chan] = [unique("paused"), unique("chan")];
     await http.put(id, { Selects: [select("1", recv(chan))] });
     const paused = await http.call("PUT", `${statePath(id)}/pause`, { Reason: "repair" });
@@ -283,7 +283,7 @@ describe("§3 pause and resume", () => {
   });
 
   test(
-    "handed out too often without being put back: paused; resume resets the attempts",
+    "delivered too often without being put back: paused; resume resets the attempts",
     { timeout: 60_000 },
     async () => {
       const id = unique("attempts");

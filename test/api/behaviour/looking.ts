@@ -25,7 +25,7 @@ describe("§3 GET", () => {
     expect((await waiting).body).toMatchObject({ Version: 2 });
   });
 
-  test("a wait that ends answers 200 with the current state", async () => {
+  test("a wait that ends responds with 200 with the current state", async () => {
     const id = unique("quiet");
     await http.put(id, { Selects: [parked("1")] });
     const response = await http.get(`${statePath(id)}?wait=0.05&until=done`);

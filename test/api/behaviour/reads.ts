@@ -9,7 +9,7 @@ import { chanPath, expectProblem, http, parked, statePath, unique } from "./clie
 const indexOf = (response: { headers: Headers }) => Number(response.headers.get("slct-index"));
 
 describe("§6 freshness", () => {
-  test("every answer carries Slct-Index, errors too", async () => {
+  test("every response carries Slct-Index, errors too", async () => {
     const [node, id] = [http.atOneNode(), unique("index")];
     const put = await node.put(id, { Selects: [parked("1")] });
     const responses = [put, await node.get(statePath(id)), await node.get("/state/none"), await node.get("/cluster")];

@@ -16,7 +16,7 @@ interface Page {
 const kept = (chan: string) => select("2", recv(chan));
 
 describe("§2 in the same entry", () => {
-  test("Hold stores, keeps the lock and extends it; the delivered selects stay until the final put-back", async () => {
+  test("Hold stores, keeps the lock and extends it; the delivered selects stay until the final commit", async () => {
     const { id, chan, held } = await heldWithWaiting();
     const Lock = held.Lock;
     const hold = await http.put(id, { Lock, Hold: true, Data: "checkpoint", Selects: [kept(chan), parked("3")] });
@@ -137,7 +137,7 @@ describe("§2 in the same entry", () => {
     expect(woken.body.Lock).not.toBe(created.body.Lock);
   });
 
-  test("a repeat that joins the wait of a create gets its answer with 200", async () => {
+  test("a repeat that joins the wait of a create gets its response with 200", async () => {
     const [id, chan] = [unique("joined"), unique("chan")];
     const options = { query: "?wait=10", headers: { "Request-Id": unique("r") } };
     const put = () => http.put(id, { Selects: [select("1", recv(chan))] }, options);

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.js";
 
 describe("§1 state", () => {
-  test("a state without a result is waiting, with one pending, handed out running, put back without selects done", async () => {
+  test("a state without a result is waiting, with one pending, delivered running, put back without selects done", async () => {
     const [id, chan] = [unique("state"), unique("chan")];
     expect((await http.put(id, { Selects: [select("1", recv(chan))] })).body).toMatchObject({
       Status: "waiting",
@@ -74,7 +74,7 @@ describe("§1 state", () => {
     expect(await http.state(id)).not.toHaveProperty("Whatever");
   });
 
-  test("Version counts entries that change the state, hand-out included, heartbeat not; it is the ETag", async () => {
+  test("Version counts entries that change the state, delivery included, heartbeat not; it is the ETag", async () => {
     const id = unique("version");
     const held = await http.held(id);
     expect(held.Version).toBe(2);
@@ -219,7 +219,7 @@ describe("§2 create", () => {
     expect((await http.put(unique("done"), { Data: 1 })).body).toMatchObject({ Status: "done", Version: 1 });
   });
 
-  test("the same Request-Id gets the first answer with 200, whatever the later body", async () => {
+  test("the same Request-Id gets the first response with 200, whatever the later body", async () => {
     const id = unique("retried");
     const headers = { "Request-Id": unique("r") };
     const first = await http.put(id, { Selects: [parked("1")] }, { headers });

@@ -35,7 +35,7 @@ describe("a batch", async () => {
   afterAll(() => server.close());
   const batch = (requests: readonly object[] | string, headers = {}) => ask(server.url, requests, headers);
 
-  test("each request has its own answer, and a refusal stops no other", async () => {
+  test("each request has its own response, and a refusal stops no other", async () => {
     const rows = [
       [put("订单/1 ?%"), 201],
       [put("订单/1 ?%"), "lock_error"],
@@ -63,7 +63,7 @@ describe("a batch", async () => {
     expect(Answers.slice(301).map(({ Body }) => Body["Data"])).toEqual(values);
   });
 
-  test("a state is put back with its lock", async () => {
+  test("a state is committed with its lock", async () => {
     const ready = put("step", { Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] });
     const { Answers } = await batch([ready, { Method: "POST", Path: "/state/step/lock" }]);
     expect((await batch([put("step", { Lock: Answers[1]?.Body["Lock"] })])).text).toContain('"Status":"done"');
@@ -87,7 +87,7 @@ describe("a batch", async () => {
     expect((await batch(text.replace('"DEEP"', deep(64)))).code).toBe("too_deep");
   });
 
-  test("requests, warnings and the answer have limits, and no value is lost by them", async () => {
+  test("requests, warnings and the response have limits, and no value is lost by them", async () => {
     expect((await batch(times(1001, () => recv("x")))).code).toBe("too_many");
     const { headers } = await batch(times(500, (n) => put(`w${n}`, { Data: 1, [`unknown${n}`]: 1 })));
     expect(headers.get("slct-warning")?.split(",")).toHaveLength(32);

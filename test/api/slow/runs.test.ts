@@ -106,7 +106,7 @@ describe("one run", () => {
     expect((await ask(`POST ${run("order/1")}/terminate`)).body.code).toBe("ended");
   });
 
-  test("is terminated while a worker holds it, and no answer has the lock", async () => {
+  test("is terminated while a worker holds it, and no response has the lock", async () => {
     await ask(`PUT ${run("stuck/1")}`);
     await until(() => release !== undefined);
     const [{ Lock = "" } = {}] = (await cluster.client.listLeases("pay", { prefix: "stuck/" })).Leases;

@@ -83,7 +83,7 @@ describe("a history is not linearizable", () => {
 
 const plain = registerModel(initial, []);
 
-/** The definition: some order of all calls with an answer, and of any of the others, agrees with time and the model. */
+/** The definition: some order of all calls with a response, and of any of the others, agrees with time and the model. */
 function byDefinition(state: Register, left: readonly RegisterCall[]): boolean {
   if (left.every(({ returnedMs }) => returnedMs === Infinity)) return true;
   const firstReturn = Math.min(...left.map(({ returnedMs }) => returnedMs));
@@ -126,7 +126,7 @@ test("random small histories are judged by the definition", () => {
   expect(Math.min(seen.linearizable, seen.violation)).toBeGreaterThan(500);
 });
 
-/** A history of 20 clients of a correct register. Some calls have no answer. */
+/** A history of 20 clients of a correct register. Some calls have no response. */
 function goodHistory(operations: number, seed: number): RegisterCall[] {
   const random = new Random(seed);
   const freeAtMs = new Array<number>(20).fill(0);

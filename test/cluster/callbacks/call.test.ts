@@ -85,7 +85,7 @@ describe("one call", () => {
     expect(result).toEqual({ kind: "failed", error: "the answer is compressed", unreachable: false });
   });
 
-  it("accepts an answer up to the limit, with or without a length", async () => {
+  it("accepts a response up to the limit, with or without a length", async () => {
     const send = (bytes: number, announced: boolean) =>
       responded((_, response) => {
         if (announced) response.setHeader("content-length", bytes);
@@ -123,12 +123,12 @@ describe("one call", () => {
     expect(result).toEqual({ kind: "failed", error: "not answered within the deadline", unreachable: false });
   });
 
-  it("gives up on an answer that stops halfway", async () => {
+  it("gives up on a response that stops halfway", async () => {
     const result = await responded((_, response) => response.write("{"), { idleMs: 30 });
     expect(result).toEqual({ kind: "failed", error: "the answer stopped halfway", unreachable: false });
   });
 
-  it("gives up on a call without an answer", async () => {
+  it("gives up on a call without a response", async () => {
     const result = await responded(() => undefined, { timeoutMs: 50 });
     expect(result).toEqual({ kind: "failed", error: "not answered within the deadline", unreachable: false });
   });
@@ -167,7 +167,7 @@ async function raw(respond: (socket: Socket) => void): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
-describe("an answer that is not HTTP", () => {
+describe("a response that is not HTTP", () => {
   const notHttp = { kind: "failed", error: "the answer is not valid HTTP", unreachable: false };
   const closed = { kind: "failed", error: "connection closed before the answer was complete", unreachable: false };
 

@@ -137,7 +137,7 @@ it("a claim that was given up and is applied all the same is called", async () =
   expect(nodes[0]?.ids()).toEqual(["a"]);
 });
 
-it("a state is taken again with its put-back, unless others wait for its receiver or the node stops", async () => {
+it("a state is taken again with its commit, unless others wait for its receiver or the node stops", async () => {
   const { engine, time, nodes } = open(["n1"]);
   const [node] = nodes;
   if (node === undefined) return;

@@ -1,5 +1,5 @@
 /**
- * A callback dispatcher between real receivers and a log whose answers the test decides.
+ * A callback dispatcher between real receivers and a log whose responses the test decides.
  */
 import type { Command } from "../../../select/command.js";
 import type { StateDelivery, Outcome } from "../../../select/outcome.js";
@@ -95,7 +95,7 @@ export function openDispatcher(
   return { dispatcher, proposed, ends, freed, rooms: () => rooms, call, until };
 }
 
-/** The lock of a hand-out that ends at `untilMs`. */
+/** The lock of a delivery that ends at `untilMs`. */
 export function lockUntil(id: string, untilMs: number): NonNullable<State["lock"]> {
   return { token: `lock-${id}`, untilMs, leaseMs: 60_000, deadlineKey: "", delivered: [] };
 }

@@ -237,7 +237,7 @@ describe("a host counts as down", () => {
 describe("close", () => {
   const givenBack = (id: string): Command => ({ kind: "unlock", id, lock: `lock-${id}`, delayMs: 0 });
 
-  it("waits for a call that is about to end, and gives back a state that is claimed later", async () => {
+  it("waits for a call that is about to end, and releases a state that is claimed later", async () => {
     const responses: (() => void)[] = [];
     const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     const fixture = openDispatcher();

@@ -40,7 +40,7 @@ function readName(message: Buffer): { name: string; end: number } {
   return { name: labels.join("."), end: at + 1 };
 }
 
-/** One answer, its name a pointer to the question; IPv6 written as eight full groups. */
+/** One response, its name a pointer to the question; IPv6 written as eight full groups. */
 function record(address: string, isV6: boolean): Buffer {
   const data = isV6
     ? Buffer.from(

@@ -139,7 +139,7 @@ describe("checkCallbackUrl, nothing allowed", () => {
     expect(codeOf(() => checkCallbackUrl(uri, nothing))).toBe("bad_request");
   });
 
-  it("gives back the URL that would be called", () => {
+  it("releases the URL that would be called", () => {
     expect(checkCallbackUrl("HTTP://EXAMPLE.com:80/a/../b", nothing).href).toBe("http://example.com/b");
   });
 });

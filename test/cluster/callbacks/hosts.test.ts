@@ -20,7 +20,7 @@ it("a state keeps its slot until its result is in the log, unless its lease is o
   ]);
 });
 
-describe("a host that does not answer", () => {
+describe("a host that does not respond", () => {
   it("gets a quarter of the slots; states that wait for it take none, and other hosts are called", async () => {
     const hung = await receive(() => undefined);
     const alive = await receive((_, response) => response.end("{}"));
@@ -56,7 +56,7 @@ describe("a host that does not answer", () => {
     await fixture.until(() => sum(fixture.freed) === 4);
   });
 
-  it("has a queue of bounded length; more states are given back", async () => {
+  it("has a queue of bounded length; more states are released", async () => {
     const hung = await receive(() => undefined);
     const fixture = openDispatcher({ slots: 1 });
     fixture.dispatcher.take(Array.from({ length: 7 }, (_, n) => deliver(`h${n}`, hung.url)));
@@ -68,7 +68,7 @@ describe("a host that does not answer", () => {
     await fixture.until(() => sum(fixture.freed) === 6);
   });
 
-  it("states whose lease ends before their turn are given back", async () => {
+  it("states whose lease ends before their turn are released", async () => {
     const responses: (() => void)[] = [];
     const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     let nowMs = 1_000_000;
@@ -108,7 +108,7 @@ describe("a host that does not answer", () => {
 });
 
 describe("close", () => {
-  it("waits for a call that is about to end, gives back what waits, and asks for no more", async () => {
+  it("waits for a call that is about to end, releases what waits, and asks for no more", async () => {
     const responses: (() => void)[] = [];
     const slow = await receive((_, response) => responses.push(() => response.end("{}")));
     const fixture = openDispatcher({ slots: 1 });

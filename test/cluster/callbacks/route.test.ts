@@ -93,7 +93,7 @@ describe("where a call goes", () => {
     expect(result).toEqual({ kind: "failed", error: "host name not found", unreachable: true });
   });
 
-  it("gives up on a name server that does not answer", async () => {
+  it("gives up on a name server that does not respond", async () => {
     const caller = createCaller({ resolve: () => new Promise(() => undefined), connectMs: 30 });
     const result = await call(caller, "http://hooks.example/");
     expect(result).toEqual({ kind: "failed", error: "connecting took too long", unreachable: true });

@@ -23,7 +23,7 @@ export function head(headers: Record<string, string | undefined>, line = "GET /p
   return `${line}\r\n${lines.join("\r\n")}\r\n\r\n`;
 }
 
-/** Sends the bytes, and reads until the other side closes or the head of an answer is complete. */
+/** Sends the bytes, and reads until the other side closes or the head of a response is complete. */
 export async function exchange(port: number, bytes: string | Buffer): Promise<{ answer: string; socket: Socket }> {
   const socket = connect(port, "127.0.0.1");
   onCleanUp(() => void socket.destroy());

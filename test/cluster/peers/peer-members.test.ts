@@ -61,7 +61,7 @@ describe("members that change", () => {
 });
 
 describe("a guest", () => {
-  it("is answered at the address that it sends, and becomes a member without a new link", async () => {
+  it("is served at the address that it sends, and becomes a member without a new link", async () => {
     const a = await reachable("a");
     const b = await reachable("b");
     a.node.peers.setMembers([b.member], []);

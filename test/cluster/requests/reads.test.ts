@@ -137,7 +137,7 @@ describe("reads without a cluster", () => {
     expect(await read).toBe("done");
   });
 
-  it("ask again when the answer is lost, and ignore a late answer to the first question", async () => {
+  it("ask again when the response is lost, and ignore a late response to the first question", async () => {
     const { reads, asked } = open();
     const read = codeOf(reads.fresh(linearizable, led));
     reads.pump(led);

@@ -34,7 +34,7 @@ test("it stays if the node has started again", async () => {
   await expectStatus(engine, "running");
 });
 
-test("it is given back if the client has had an answer without the state", async () => {
+test("it is released if the client has had a response without the state", async () => {
   const { engine, waits } = openWaits();
   const response = waits.submit(put, { waitMs: 1, signal: new AbortController().signal });
   engine.outage = new SlctError("timeout", "slow");

@@ -113,7 +113,7 @@ describe("workers", () => {
     ["parks pulses quiet", "gone"],
     ["parks run pulses quiet", "gone"],
     ["parks pulses leaves long", "forgotten"],
-    // Only its pulses have failed.
+    // Only its worker heartbeats have failed.
     ["pulses quiet parks quiet", "active"],
     ["pulses", "forgotten"],
     ["parks restart quiet", "active"],
@@ -159,7 +159,7 @@ describe("workers", () => {
     expect((await world.workers()).Workers[0]?.Types).toEqual([{ Type: "order", Serves: ["2", "3"] }]);
   });
 
-  test("too many are cut, and the answer says so", async () => {
+  test("too many are cut, and the response says so", async () => {
     const world = new World();
     const [startMs, serves] = [world.engine.nowMs, ["x".repeat(1000)]];
     for (let n = 0; n < pollsBytesMax / 4000; n++) {
@@ -173,7 +173,7 @@ describe("workers", () => {
     expect(await world.workers()).toMatchObject({ Workers: [], Complete: true });
   });
 
-  test("what a poll serves changes no record and no answer, so nodes that do not know it agree", () => {
+  test("what a poll serves changes no record and no response, so nodes that do not know it agree", () => {
     const [one, other] = [{}, { serves: ["1"] }].map((more) => {
       const world = new World();
       const seen: unknown[] = [];

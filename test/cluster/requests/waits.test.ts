@@ -23,7 +23,7 @@ const kindOf = (promise: Promise<Committed>) =>
 const never = new AbortController().signal;
 
 describe("a wait", () => {
-  it("is answered at once when its first entry has a result", async () => {
+  it("is served at once when its first entry has a result", async () => {
     const { engine, waits } = openWaits();
     await engine.submit(create("a"));
     const response = await waits.submit(poll, { waitMs: 1000, signal: never });
@@ -117,7 +117,7 @@ describe("a wait", () => {
     expect(await kindOf(response)).toBe("result");
   });
 
-  it("gives back a state that arrives after its end", async () => {
+  it("releases a state that arrives after its end", async () => {
     const { engine, waits } = openWaits();
     const response = kindOf(waits.submit(poll, { waitMs: 1000, signal: never }));
     await settled();
@@ -158,7 +158,7 @@ describe("a client that goes away", () => {
     expect([engine.machine.demandCount, vi.getTimerCount()]).toEqual([0, 0]);
   });
 
-  it.each(["at once", "later"])("N18 gives back what it was handed out %s", async (when) => {
+  it.each(["at once", "later"])("N18 releases what it was delivered %s", async (when) => {
     const { engine, waits } = openWaits();
     const gone = new AbortController();
     engine.instant = false;
@@ -272,7 +272,7 @@ describe("a node that was forgotten", () => {
   });
 });
 
-describe("hand-outs to an earlier run of the node", () => {
+describe("deliveries to an earlier run of the node", () => {
   it.each([
     ["stay if they are replayed, because they may have been answered", 100, "running"],
     ["are given back if they are new", 0, "pending"],

@@ -48,7 +48,7 @@ function open(version = newestVersion, first = w) {
   return { engine, pulses: workerHeartbeats, world, hold, after };
 }
 
-test("a worker loses its leases 3.5 s after its last pulse", async () => {
+test("a worker loses its leases 3.5 s after its last worker heartbeat", async () => {
   const { pulses: workerHeartbeats, world, after } = open();
   expect(await after(3000)).toEqual([]);
   workerHeartbeats.hear(w);
@@ -57,7 +57,7 @@ test("a worker loses its leases 3.5 s after its last pulse", async () => {
   expect(world).toMatchObject({ told: ["w", "w"], errors: 0 });
 });
 
-test("or 2 s after it, if the connection of that pulse was closed", async () => {
+test("or 2 s after it, if the connection of that worker heartbeat was closed", async () => {
   const { pulses: workerHeartbeats, after } = open();
   expect(await after(500)).toEqual([]);
   workerHeartbeats.onHangUp(w);
@@ -89,7 +89,7 @@ test("also many, and those that its poll gets meanwhile", async () => {
   expect(await after(250)).toContain("late");
 });
 
-test("but only those that the token of the pulse may write", async () => {
+test("but only those that the token of the worker heartbeat may write", async () => {
   const { after } = open(newestVersion, ofB);
   expect(await after(3500)).toEqual(["b/1"]);
 });
@@ -97,7 +97,7 @@ test("but only those that the token of the pulse may write", async () => {
 describe.for<[string, (workerHeartbeats: WorkerHeartbeats, workerHeartbeat: WorkerHeartbeat) => void]>([
   ["here", (workerHeartbeats, workerHeartbeat) => workerHeartbeats.hear(workerHeartbeat)],
   ["at another node", (workerHeartbeats, workerHeartbeat) => workerHeartbeats.onHeardElsewhere([workerHeartbeat])],
-])("pulses of the same name with another token, %s,", ([, hear]) => {
+])("worker heartbeats of the same name with another token, %s,", ([, hear]) => {
   test.for<[string, WorkerHeartbeat, WorkerHeartbeat, string[]]>([
     ["do not keep the leases of a dead worker of another team", ofB, ofA, ["b/1"]],
     ["keep their own when a worker with a wider token dies", w, ofA, ["b/1"]],
@@ -109,7 +109,7 @@ describe.for<[string, (workerHeartbeats: WorkerHeartbeats, workerHeartbeat: Work
   });
 });
 
-test("a closed connection counts only for the token of its pulses", async () => {
+test("a closed connection counts only for the token of its worker heartbeats", async () => {
   const { pulses: workerHeartbeats, after } = open(newestVersion, ofB);
   workerHeartbeats.hear(ofA);
   workerHeartbeats.onHangUp(ofA);
@@ -129,7 +129,7 @@ test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
   expect(await opened.after(10_000)).toEqual([]);
 });
 
-test("a single pulse at another node, which may be a late one, does not end the watch", async () => {
+test("a single worker heartbeat at another node, which may be a late one, does not end the watch", async () => {
   const { pulses: workerHeartbeats, after } = open();
   await after(1000);
   workerHeartbeats.onHeardElsewhere([w]);

@@ -177,7 +177,7 @@ export class SnapshotCluster {
   async #submit(command: Command): Promise<boolean> {
     const leader = this.nodes.get(this.leader());
     const done = leader?.submit(command).then(
-      // `lock_error`: the state exists, because an earlier attempt without an answer was applied.
+      // `lock_error`: the state exists, because an earlier attempt without a response was applied.
       ({ outcome }) => outcome.ok || outcome.code === "lock_error",
       () => false,
     );

@@ -1,5 +1,5 @@
 /**
- * Sends the bad requests of test/api/rows to three real nodes in turn. The rows check the answers. After each test the
+ * Sends the bad requests of test/api/rows to three real nodes in turn. The rows check the responses. After each test the
  * cluster must be as before: the same processes, the same leader, and every node serves.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";

@@ -88,7 +88,7 @@ describe("three nodes", () => {
 });
 
 describe("one node", () => {
-  test("a waiting poll is answered when the node stops, and the node exits with 0 within 5 s", async () => {
+  test("a waiting poll is served when the node stops, and the node exits with 0 within 5 s", async () => {
     const cluster = await ProcessCluster.open(1);
     try {
       const poll = cluster.call("/state/poll?wait=60", { once: true });

@@ -83,7 +83,7 @@ describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () =>
   beforeAll(async () => void (site = await startCluster("0.3.0")));
   afterAll(() => site.close());
 
-  test("takes today's checkpoints and signals once, with lost answers and late copies", async () => {
+  test("takes today's checkpoints and signals once, with lost responses and late copies", async () => {
     const checkpoints: (() => Promise<Response>)[] = [];
     const lateStatuses = new Set<number>();
     const seen = new Set<string>();

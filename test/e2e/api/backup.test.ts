@@ -27,7 +27,7 @@ describe("a backup", () => {
       await server.node.submit({ kind: "put", id: `s${n}`, digest: `s${n}`, data, selects: [] });
   }
 
-  /** The answer, its body not read. */
+  /** The response, its body not read. */
   async function ask(path = "/cluster/backup"): Promise<IncomingMessage> {
     const asked = get(`${server.url}${path}`, { agent: false });
     const [response] = (await once(asked, "response")) as [IncomingMessage];

@@ -14,7 +14,7 @@ async function suggested(id: string, verb: string): Promise<string> {
   return new RegExp(`slct run ${verb} .*`).exec(await outputOf(`run why ${id}`))?.[0] ?? "false";
 }
 
-test.concurrent("ask prints the answer, and its exit code tells why there is none", async () => {
+test.concurrent("ask prints the response, and its exit code tells why there is none", async () => {
   const requests = { double: { input: z.number(), output: z.number() } };
   const desk = workflow("desk", { version: 1, requests }, async (p) => {
     for (;;) {

@@ -57,7 +57,7 @@ export function routeBreaks(documents: Readonly<Record<"old" | "today", Document
         ),
       ]);
       const fewest = breaks.sort((a, b) => a.length - b.length)[0] ?? [`${path} is no ${String(old.type)}`];
-      // One answer with optional fields may now be described as several.
+      // One response with optional fields may now be described as several.
       const isSplit = !isInput && olds.length === 1;
       return isSplit ? fewest.filter((one) => breaks.every((others) => others.includes(one))) : fewest;
     });

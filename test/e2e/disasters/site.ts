@@ -110,7 +110,7 @@ export class Site {
     await Promise.all(ns.map((n) => this.ok("restore", "--from", file, ...own(n))));
   }
 
-  /** The status of the answer; 0 if there is none. */
+  /** The status of the response; 0 if there is none. */
   async ask(n: number, path: string, init: RequestInit = {}): Promise<number> {
     const authorization = `Bearer ${readFileSync(this.path("admin.token"), "utf8").trim()}`;
     const headers = { authorization, "content-type": "application/json", ...(init.headers as object) };

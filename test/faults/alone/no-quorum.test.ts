@@ -55,7 +55,7 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
   test(`within ${refusingMs} ms it refuses writes and linearizable reads, fast, with Retry-After`, async () => {
     await Promise.all(killed.map((id) => cluster.kill(id, "SIGKILL")));
     const killedMs = performance.now();
-    // A single write could go to the dead leader, and would then only be answered at its timeout. So send more of them.
+    // A single write could go to the dead leader, and would then only be served at its timeout. So send more of them.
     const early: Promise<unknown>[] = [];
     await waitFor("a refusal", () => {
       early.push(ledger.write(survivor));

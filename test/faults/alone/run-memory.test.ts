@@ -37,7 +37,7 @@ async function ask<T>(method: string, path: string, body?: object): Promise<T> {
   return JSON.parse(await waitFor(`${method} ${path}`, send, timeoutMs)) as T;
 }
 
-/** On a connection of its own. It reads the answer and drops it. @returns its status */
+/** On a connection of its own. It reads the response and drops it. @returns its status */
 function statusOf(method: string, path: string, body?: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const options = { method, agent: false, headers: { "content-type": "application/json" } };

@@ -1,6 +1,6 @@
 /**
  * The leader's process is stopped for longer than two election timeouts, and the other nodes elect a new leader. When
- * the process continues, it does not know this yet. Its answers must not be stale, and no state may have two holders.
+ * the process continues, it does not know this yet. Its responses must not be stale, and no state may have two holders.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ProcessCluster, waitFor, type TestResponse } from "../../e2e/harness.js";
@@ -31,7 +31,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** Sends a request to one node, without retries. @returns undefined when there is no answer */
+/** Sends a request to one node, without retries. @returns undefined when there is no response */
 function once<T>(node: string, path: string, method = "GET", body?: object): Promise<TestResponse<T> | undefined> {
   return cluster.call<T>(path, { node, once: true, method, ...(body && { body }) }).catch(() => undefined);
 }

@@ -20,7 +20,7 @@ const writesMax = 200;
 let cluster: ProcessCluster;
 afterEach(() => cluster.close());
 
-/** @returns the status of the answer; 0 without an answer */
+/** @returns the status of the response; 0 without a response */
 async function write(name: string, { once }: { once: boolean }): Promise<number> {
   const body = { Data: `needle-${name}`, Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: "never" }] }] };
   const response = await cluster.call(`/state/${name}`, { method: "PUT", body, once }).catch(() => ({ status: 0 }));

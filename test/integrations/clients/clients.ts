@@ -22,7 +22,7 @@ const run = promisify(execFile);
 const here = import.meta.dirname;
 const json = { "content-type": "application/json" };
 
-/** A program prints the status and the answer. */
+/** A program prints the status and the response. */
 const program =
   (command: string, ...first: readonly string[]): Ask =>
   async (method, url, body) => {

@@ -122,7 +122,7 @@ test("a node has every metric and label value that the alerts and the dashboard 
     expect(body).toContain(`# TYPE ${name.replace(/_bucket$/, "")} `);
     for (const [, label, values = ""] of labels.matchAll(/(\w+)[=!~]+"(.*?)"/g))
       for (const value of values.split("|")) {
-        // A code has a series only after its first answer, and Prometheus adds the cluster.
+        // A code has a series only after its first response, and Prometheus adds the cluster.
         if (label === "code") expect([...errorCodes, "stopped"]).toContain(value);
         else if (label !== "cluster") expect(body).toMatch(new RegExp(`^${name}\\{.*${label}="${value}"`, "m"));
       }

@@ -70,7 +70,7 @@ describe("terminate", () => {
     expect([await statusOf(task), await statusOf("sleeper/1")]).toEqual(["cancelled", "waiting"]);
   });
 
-  test("gives the caller of a paused run an error, and undoes nothing", async () => {
+  test("gives the caller of a paused run an error, and compensates nothing", async () => {
     const broken = workflow("broken", { version: 1 }, async (p) => {
       p.defer(() => step(p, "undo"));
       return (await step(p, "a")).repeat(-1);
@@ -135,7 +135,7 @@ describe("terminate", () => {
   });
 });
 
-test("a cancellation resumes a paused run, so that its code can undo", async () => {
+test("a cancellation resumes a paused run, so that its code can compensate", async () => {
   await begin(async (p) => (p.defer(() => step(p, "undo")), p.sleep("1 day")));
   await cluster.client.pauseState("main/1");
   expect(await cluster.client.cancel("main/1")).toBe(true);

@@ -1,5 +1,5 @@
 /**
- * A busy client whose calls share batches that are answered in lines.
+ * A busy client whose calls share batches that are served in lines.
  */
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -27,7 +27,7 @@ async function busyClient(options: Partial<ClientOptions> = {}) {
   return { server: local.server, client, asked, urls: () => asked.map(({ url }) => url?.split("?")[0]) };
 }
 
-test.each([{}, { fetch }])("a wait holds back no other answer, also under fake timers: %o", async (options) => {
+test.each([{}, { fetch }])("a wait holds back no other response, also under fake timers: %o", async (options) => {
   const warnings: string[] = [];
   const { server, client, urls } = await busyClient({ ...options, onWarning: (one) => warnings.push(one) });
   const Data = '订,"Body":\n'.repeat(20_000);

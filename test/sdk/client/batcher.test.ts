@@ -16,7 +16,7 @@ function clientWith(namespace: string, way: Fetch = fetch) {
   return { asked, client: createClient({ endpoints: server.url, namespace, fetch: watched, batch: true }) };
 }
 
-test("many changes at once share requests, and each gets its own answer or error", async () => {
+test("many changes at once share requests, and each gets its own response or error", async () => {
   const { client, asked } = clientWith("many");
   await client.putState("订单/100", {});
   const all = numbers.map((n) =>
@@ -35,7 +35,7 @@ test("a body that is no strict JSON fails alone", async () => {
   expect(numbers.filter((n) => all[n]?.status === "rejected")).toEqual([50]);
 });
 
-test("after a lost answer every value is sent once", async () => {
+test("after a lost response every value is sent once", async () => {
   let losses = 2;
   const { client } = clientWith("lost", async (url, init) => {
     const response = await fetch(url, init);

@@ -48,7 +48,7 @@ test.each<[string, unknown, object]>([
   expect(writeError(stored(stored(thrown)))).toEqual(writeError(stored(thrown)));
 });
 
-test("an error with circles, getters that throw and megabytes stays small", () => {
+test("an error with deadlocks, getters that throw and megabytes stays small", () => {
   const deadlock: Record<string, unknown> = { text: "x".repeat(1e6), list: Array.from({ length: 1e4 }, () => "word") };
   deadlock["self"] = deadlock;
   Object.defineProperty(deadlock, "broken", { enumerable: true, get: () => JSON.parse("{") as unknown });

@@ -54,7 +54,7 @@ describe.each<[string, Partial<TransportOptions>]>([
     ["a byte order mark", (res) => res.end("\ufeffdone"), "done"],
     ["gzip", (res) => res.setHeader("content-encoding", "gzip").end(gzipSync(long)), long],
     ["early hints", (res) => (res.writeEarlyHints({ link: "</a>; rel=preload" }), res.end("done")), "done"],
-  ])("an answer with %s is read", async (_, respond, expected) => {
+  ])("a response with %s is read", async (_, respond, expected) => {
     const { send } = await open(
       (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "2"), req),
       way,

@@ -1,5 +1,5 @@
 /**
- * Tokens that stay out of errors, and what a client reads in the headers of answers.
+ * Tokens that stay out of errors, and what a client reads in the headers of responses.
  */
 import { inspect } from "node:util";
 import { expect, test } from "vitest";

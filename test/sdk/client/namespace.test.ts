@@ -53,7 +53,7 @@ test("channels and request IDs stay apart", async () => {
   }
 });
 
-test("why finds a circle through a promise and a result", async () => {
+test("why finds a deadlock through a promise and a result", async () => {
   const child = workflow<string, unknown>("child", { version: 1 }, (p) => p.result("parent/1"));
   const parent = workflow("parent", { version: 1 }, async (p) => {
     const response = p.promise();

@@ -1,5 +1,5 @@
 /**
- * A caller whose wait for a result is over learns what holds the process up.
+ * A caller whose wait for a result is over learns what holds the run up.
  */
 import { expect, test } from "vitest";
 import { activity, workflow, type ProcessContext } from "../../../sdk/sdk.js";
@@ -39,7 +39,7 @@ test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   expect(await errorAfter(15_000, run)).toMatchObject({ code: "not_ready", message, details: { Status: "waiting" } });
 });
 
-test("a process that no worker takes", async () => {
+test("a run that no worker takes", async () => {
   const started = await cluster.client.start(nap, null, { id: "1" });
   await expect(cluster.client.result(started, { wait: 0 })).rejects.toThrow(
     'run nap/1 is pending: no worker for "nap" has taken it',

@@ -135,7 +135,7 @@ test.each(Object.entries(calls))("%s is asked for", async (route, call) => {
     const body = asked === "GET /state" ? { States: [], Cursor: null } : [];
     return Promise.resolve(Response.json(body, { headers: { "slct-index": "1", "slct-cluster-version": "2" } }));
   };
-  // Only what is asked counts here: some cannot read this answer.
+  // Only what is asked counts here: some cannot read this response.
   await call(createClient({ endpoints: "http://nowhere", fetch, retry: { timeoutMs: 0 } })).catch(() => undefined);
   expect(
     asked

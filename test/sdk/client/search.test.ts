@@ -11,7 +11,7 @@ const ready = [{ ID: "1", Cases: [{ Op: 4 }] }] as const;
 const waiting = [{ ID: "1", Cases: [{ Op: 1, Chan: "c" }] }] as const;
 const ids = async (options: ListStatesOptions) => (await cluster.client.listStates(options)).States.map(({ ID }) => ID);
 
-test("labels and priority stay until a put-back names them", async () => {
+test("labels and priority stay until a commit names them", async () => {
   const { client } = cluster;
   const Labels = { 客户: "a=b & c", ["__proto__"]: "" };
   const commit = async (body: PutBody) => {
@@ -42,7 +42,7 @@ test("wrong labels, priorities and filters are refused", async () => {
     expect((await cluster.fetch(`http://memory/state?${query}`, { method: "GET" })).status, query).toBe(400);
 });
 
-test("a higher priority is handed out first, also to a poll that waits", async () => {
+test("a higher priority is delivered first, also to a poll that waits", async () => {
   const { client } = cluster;
   const first = client.poll({ wait: "10s" });
   await cluster.untilQuiescent();

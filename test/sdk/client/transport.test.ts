@@ -89,7 +89,7 @@ describe("failover", () => {
     expect(first).toMatch(/^[0-9a-f]{24}-1$/);
   });
 
-  test("a lost answer loses no message and sends none twice", async () => {
+  test("a lost response loses no message and sends none twice", async () => {
     await cluster.client.makeChannel("jobs", 10);
     let losses = 2;
     cluster.onRequest = ({ path }) => (path.startsWith("/channel/jobs/") && losses-- > 0 ? "lose" : undefined);
@@ -202,7 +202,7 @@ describe("errors", () => {
     expect((error as SlctError).details).not.toHaveProperty("title");
   });
 
-  test("an answer that is not the service's is told apart, and tried again if it may be a proxy's", async () => {
+  test("a response that is not the service's is told apart, and tried again if it may be a proxy's", async () => {
     const { client, sent } = clientOf({
       a: (n) => (n === 1 ? new Response("busy", { status: 502 }) : new Response("?", { status: 404 })),
     });

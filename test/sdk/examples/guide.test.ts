@@ -44,7 +44,7 @@ test("a batch is full or five seconds old", async () => {
   expect(await client.result(late)).toEqual([3]);
 });
 
-test("threads meet on a channel", async () => {
+test("branches meet on a channel", async () => {
   const started = await cluster.client.start(together, null);
   await cluster.advance("1s");
   expect((await cluster.client.result(started)).sort()).toEqual(["a", "b", "c"]);
@@ -71,7 +71,7 @@ test("a run calls others", async () => {
   expect(await cluster.client.result(started)).toEqual({ doubled: 8, failed: "negative", known: 10 });
 });
 
-test("what was done is undone", async () => {
+test("what was done is compensated", async () => {
   const { client } = cluster;
   const started = await client.start(saga, false);
   await expect(client.result(started)).rejects.toMatchObject({ code: "sold_out" });

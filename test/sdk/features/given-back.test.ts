@@ -1,4 +1,4 @@
-/** What a run shows when its worker gives it back, and what its timeline says about a lost attempt. */
+/** What a run shows when its worker releases it, and what its timeline says about a lost attempt. */
 import { beforeEach, expect, test } from "vitest";
 import { activity, encrypted, implement, workflow, type Codec, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
@@ -59,7 +59,7 @@ test.for([
 test.for([
   ["cancel", "cancelled"],
   ["terminate", "terminated"],
-] as const)("%s ends a run that was given back, and its problem", async ([action, status]) => {
+] as const)("%s ends a run that was released, and its problem", async ([action, status]) => {
   await giveBack("decode", "after a wait");
   await client()[action]("main/1");
   down = undefined;

@@ -64,7 +64,7 @@ test("each priority has its turn", async () => {
   expect(await results(ids)).toEqual([0, 240, 180, 120, 60]);
 });
 
-test("two processes share a limit by its name", async () => {
+test("two runs share a limit by its name", async () => {
   const limits = { concurrency: { key: "bank", limit: 1 } };
   const ids = [...(await startAll(jobWith(limits), ["a"])), ...(await startAll(jobWith(limits, "other"), ["a"]))];
   expect(await results(ids)).toEqual([0, 60]);

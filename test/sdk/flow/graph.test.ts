@@ -86,7 +86,7 @@ describe("F5 a step", () => {
     expect(readSteps(JSON.parse(JSON.stringify([flight, hotel])))).toEqual([flight, hotel]);
   });
 
-  test("may be done by a process", () => {
+  test("may be done by a run", () => {
     const double = workflow("double", { version: 2 }, (_, input: StepInput) => Promise.resolve(input.step));
     expect(step("a", { endpoint: double }).endpoint).toEqual({ uri: "process://double/2" });
     const wrapped = { ...double, wrap: () => null };

@@ -150,7 +150,7 @@ describe("a step by HTTP", () => {
     expect(failure.details).toMatchObject({ Step: "book", Error: { code: "no_client" } });
   });
 
-  test("is given an answer of 1 MiB at most", async () => {
+  test("is given a response of 1 MiB at most", async () => {
     service(new Response("x".repeat(1024 * 1024 + 1)));
     const failure = await failureOf(all.result(await all.execute(post())));
     expect(failure.details).toMatchObject({ Error: { code: "bad_message" } });

@@ -13,7 +13,7 @@ beforeEach(() => {
 afterEach(() => shop.cluster.close());
 
 describe("F11 options", () => {
-  test("a step that fails has a fallback, whose answer stands for it", async () => {
+  test("a step that fails has a fallback, whose response stands for it", async () => {
     const id = await shop.all.execute(
       flow("f", [
         done("a"),

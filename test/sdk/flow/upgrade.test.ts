@@ -44,7 +44,7 @@ async function upgraded(steps: readonly FlowStep[], { request, done: count, comm
   return id;
 }
 
-test("steps that run go on, and are undone if they are stopped", async () => {
+test("steps that run go on, and are compensated if they are stopped", async () => {
   const steps = [done("a"), byHand("b", { requires: ["a"] }), byHand("c", { requires: ["b"] }), byHand("x")];
   const all = [...steps, done("d", { requires: ["b"] })];
   const id = await upgraded(all, { request: { bad: "d" }, done: 3, left: '"b":"running"' });
@@ -55,7 +55,7 @@ test("steps that run go on, and are undone if they are stopped", async () => {
   expect(shop.log.slice(7)).toEqual(['undo b: "b done"', 'undo a: "a done"']);
 });
 
-test("an undo goes on, with the steps that were stopped", async () => {
+test("a compensation goes on, with the steps that were stopped", async () => {
   const b = done("b", { requires: ["a"], compensate: "work.by-hand" });
   const steps = [done("a"), b, byHand("c", { requires: ["b"] })];
   const id = await upgraded(steps, { done: 3, command: "abort", left: "/b/undo" });
@@ -73,7 +73,7 @@ test("a suspended flow is resumed", async () => {
   expect(await shop.bodies(id)).toEqual({ b: "b done" });
 });
 
-test("a flow that waited for a paused process for ever comes to its end", async () => {
+test("a flow that waited for a paused run for ever comes to its end", async () => {
   const steps = [done("a"), step("b", { endpoint: broken, requires: ["a"] })];
   const id = await upgraded(steps, { done: 1, command: "abort", left: '"ending"' });
   expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("aborted");

@@ -1,5 +1,5 @@
 /**
- * Code for the interpreter without promises: threads that each do a list of things, and fail at their first error.
+ * Code for the interpreter without promises: branches that each do a list of things, and fail at their first error.
  *
  * `step a`, `once a` (a step with one attempt), `recv c`, `close c`, `loop c` (receives for ever), `throw`.
  */

@@ -1,5 +1,5 @@
 /**
- * The stories of the interpreter. script.ts has the language of `code`; a bar separates threads.
+ * The stories of the interpreter. script.ts has the language of `code`; a bar separates branches.
  *
  * `code …` (again: for the next worker) · `fire SELECT [VALUE]` · `closed CHAN` · `deliver` · `end OP VALUE|error|failure` ·
  * `crash` · `work`: does what is ready until the run waits.

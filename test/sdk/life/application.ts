@@ -72,7 +72,7 @@ export function childKey(parentKey: string, job: Job): string {
   return `${parentKey}.${job.n}`;
 }
 
-/** The nodes cannot read its output. It needs no other thread, so virtual time does not have to wait for it. */
+/** The nodes cannot read its output. It needs no other branch, so virtual time does not have to wait for it. */
 export function codecOf({ release, setting }: Pick<Build, "release" | "setting">) {
   if (!setting.hasCodec) return {};
   const pack = (value: unknown) => Buffer.from(JSON.stringify(value)).reverse();

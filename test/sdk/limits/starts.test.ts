@@ -5,7 +5,7 @@ import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 
-// The answer to that write can be late. The step would then begin less than a period before that of the next run.
+// The response to that write can be late. The step would then begin less than a period before that of the next run.
 test.for([
   ["gets its version", undefined, 3],
   ["announces its step", "1", 1],

@@ -10,7 +10,7 @@ import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 
-/** Runs a process, on a worker without any activity. */
+/** Runs a run, on a worker without any activity. */
 async function run<T>(code: (p: ProcessContext) => PromiseLike<T>, key = "1") {
   const definition = workflow<null, T>(`row-${key}`, { version: 1 }, code);
   cluster.worker({ workflows: [definition] });
@@ -18,7 +18,7 @@ async function run<T>(code: (p: ProcessContext) => PromiseLike<T>, key = "1") {
   return { id: started.id, result: () => cluster.client.result(started) };
 }
 
-test("T1 an activity is one task of a process and may do anything: network, clock, chance", async () => {
+test("T1 an activity is one task of a run and may do anything: network, clock, chance", async () => {
   const server = createServer((_, res) => res.end("from outside"));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;
@@ -72,7 +72,7 @@ test("T5 ordinary code inside: concurrency, loggers, libraries", async () => {
   expect([await result(), lines]).toEqual([14, ["attempt 1"]]);
 });
 
-test("T12 an activity is cancelled when its process fails or is cancelled, as when it ends", async () => {
+test("T12 an activity is cancelled when its run fails or is cancelled, as when it ends", async () => {
   const endless = activity("endless", "wait");
   const aborted: string[] = [];
   let begun = 0;

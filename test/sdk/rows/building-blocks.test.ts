@@ -10,7 +10,7 @@ useTestCluster({ alwaysReplay: true });
 const day = 86_400_000;
 const make = <T>(run: (p: ProcessContext) => PromiseLike<T>) => workflow<null, T>("row", { version: 1 }, run);
 
-test("R1 ordinary code is durable: conditions, loops, threads, exceptions, over the death of every worker", async () => {
+test("R1 ordinary code is durable: conditions, loops, branches, exceptions, over the death of every worker", async () => {
   const ordinary = make(async (p) => {
     const seen: string[] = [];
     for (let n = 0; n < 3; n++) {
@@ -38,7 +38,7 @@ test("R1 ordinary code is durable: conditions, loops, threads, exceptions, over 
   expect(await cluster.complete(client.result(started))).toBe("0/odd/2/ab");
 });
 
-test("R3 one process instead of a retry loop, a store, a scheduler and a queue", async () => {
+test("R3 one run instead of a retry loop, a store, a scheduler and a queue", async () => {
   let calls = 0;
   type Reports = {
     make: (o: never, name: string) => Promise<null>;

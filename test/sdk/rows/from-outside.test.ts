@@ -1,5 +1,5 @@
 /**
- * Rows of processes as those see them who start them: schedules, results, events, statuses, and a subscription.
+ * Rows of runs as those see them who start them: schedules, results, events, statuses, and a subscription.
  */
 import { describe, expect, test } from "vitest";
 import { charge, subscription, unsubscribe } from "../../../examples/subscription.js";
@@ -10,7 +10,7 @@ import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 useTestCluster();
 
 describe("from outside", () => {
-  test("P19 a process is scheduled under an ID, with a version, for a time", async () => {
+  test("P19 a run is scheduled under an ID, with a version, for a time", async () => {
     const ran: string[] = [];
     const make = (version: number) =>
       workflow("report", { version }, async (p, what: string) => {
@@ -64,7 +64,7 @@ describe("from outside", () => {
     expect(await late).toContain("within the wait of 1s: recv a | recv b.");
   });
 
-  test("P23 events are sent to a process, which awaits one and has a handler for others", async () => {
+  test("P23 events are sent to a run, which awaits one and has a handler for others", async () => {
     const seen: string[] = [];
     const listening = workflow("listening", { version: 1 }, async (p) => {
       void p.go(async (p) => {
@@ -81,7 +81,7 @@ describe("from outside", () => {
     expect(seen).toEqual(["a", "b", "c"]);
   });
 
-  test("P25 a process has a status, and what happens to it is listed in order", async () => {
+  test("P25 a run has a status, and what happens to it is listed in order", async () => {
     const status = async (id: string) => (await cluster.client.getState(id)).Status;
     const { id } = await cluster.client.start(patient, 1, { id: "1" });
     const statuses = [await status(id)];

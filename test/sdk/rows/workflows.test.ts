@@ -1,5 +1,5 @@
 /**
- * Rows of processes and their workers that no other test is about.
+ * Rows of runs and their workers that no other test is about.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
 import { activity, implement, packed, workflow, worker, type ActivityContext } from "../../../sdk/sdk.js";
@@ -45,10 +45,10 @@ describe("P3 a worker and a client", () => {
   });
 });
 
-describe("activities and processes", () => {
+describe("activities and runs", () => {
   const render = activity<number, string>("render", "page");
 
-  test("P6 P8 what is costly is done once, however often the process runs again", async () => {
+  test("P6 P8 what is costly is done once, however often the run runs again", async () => {
     let runs = 0;
     const book = workflow("book", { version: 1 }, async (p, pages: number) => {
       const rendered = [];
@@ -171,7 +171,7 @@ describe("activities and processes", () => {
   });
 });
 
-test("P17 workers of processes and of activities are apart, and stop on a signal", async () => {
+test("P17 workers of runs and of activities are apart, and stop on a signal", async () => {
   const render = activity<number, string>("render", "page");
   const book = workflow("book", { version: 1 }, (p, n: number) => p.call(render, n));
   const [first, second] = [

@@ -1,11 +1,11 @@
 /**
- * Stories of one session. `r3` is a request, `h2` a hand-out, and `job/a L1` a run with its lock.
+ * Stories of one session. `r3` is a request, `h2` a delivery, and `job/a L1` a run with its lock.
  *
  *     worker [SETTING=VALUE…]        a new session, which starts
  *     pass MS · stop
  *     r3 ok [RUN LOCK [attempt=N] [data=N] [age=MS] [lease=MS] [result=SELECT]], …
  *     r3 error CODE [STATUS] · r3 unanswered · r3 unreachable
- *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · put-back DATA · end DATA · closed · threw CODE [rescue]
+ *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · commit DATA · end DATA · closed · threw CODE [rescue]
  */
 import { test } from "vitest";
 import type { StateOut } from "../../../protocol/responses.js";

@@ -25,7 +25,7 @@ export interface Relay {
   readonly second: Version;
   readonly client: Version;
   readonly exit?: Exit;
-  /** A worker leaves at this one of its put-backs or steps, from 1. */
+  /** A worker leaves at this one of its commits or steps, from 1. */
   readonly at?: number;
   /** The most workers that leave. */
   readonly exitsMax?: number;
@@ -104,7 +104,7 @@ class Stage {
       const isCommit = init.method === "PATCH" && !dead.aborted;
       if (isCommit) mayLeave("crashes before a put-back", "stops at a put-back", "drains at a put-back");
       if (dead.aborted) return never;
-      // A put-back that is under way arrives, also if its worker dies.
+      // A commit that is under way arrives, also if its worker dies.
       const signal = AbortSignal.any([...(isCommit ? [] : [dead]), ...(init.signal ? [init.signal] : [])]);
       const response = this.#cluster.fetch(url, { ...init, signal });
       const isStored = await response.then(({ ok }) => ok && isCommit).catch(() => false);

@@ -25,7 +25,7 @@ export interface World {
   /** Names of the work that has begun, in order. */
   readonly begun: string[];
   isMended: boolean;
-  /** A worker of 0.2.0 has stopped without grace. It gives back a step that it cut off as if it had not begun. */
+  /** A worker of 0.2.0 has stopped without grace. It releases a step that it cut off as if it had not begun. */
   hasOldStopped: boolean;
 }
 

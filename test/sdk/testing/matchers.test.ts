@@ -21,7 +21,7 @@ const order = workflow("order", { version: 1 }, async (p, total: number) => {
 });
 const state = () => cluster.client.getState("order/1");
 
-test("what a process waits for, and how it ends", async () => {
+test("what a run waits for, and how it ends", async () => {
   cluster.worker({ workflows: [order] });
   await cluster.client.start(order, 30, { id: "1" });
   await cluster.untilQuiescent();

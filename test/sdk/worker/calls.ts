@@ -1,5 +1,5 @@
 /**
- * Plays the part of the service that calls: hands a state out, signs the call as a node does, stores what is answered.
+ * Plays the part of the service that calls: hands a state out, signs the call as a node does, stores what is served.
  */
 import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
 import type { PutBody } from "../../../protocol/requests.js";
@@ -18,7 +18,7 @@ export function signedCall(state: StateOut, secrets: readonly string[], atMs: nu
   return new Request("http://app/slct", { method: "POST", body, headers });
 }
 
-/** One hand-out, put back if the answer is a state. */
+/** One delivery, put back if the response is a state. */
 export async function callOnce(cluster: TestCluster, handler: Handler, id: string): Promise<number> {
   const state = await cluster.client.takeLock(id);
   const response = await handler(signedCall(state, [secret], cluster.time.now()));

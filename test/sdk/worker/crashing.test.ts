@@ -1,11 +1,11 @@
-/** A process that ends its worker each time it runs, beside others. */
+/** A run that ends its worker each time it runs, beside others. */
 import { expect, test } from "vitest";
 import { workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-test("W37 a process that crashes its worker is paused, and those beside it get their results", async () => {
+test("W37 a run that crashes its worker is paused, and those beside it get their results", async () => {
   const work = workflow<null, number>("work", { version: 1 }, async (p) => {
     await p.step("slow", async () => {
       for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));

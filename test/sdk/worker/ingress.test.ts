@@ -206,7 +206,7 @@ describe("R4 a handler is called by HTTP", () => {
   });
 });
 
-test("R7 a service calls an object, and both are called like processes", async () => {
+test("R7 a service calls an object, and both are called like runs", async () => {
   expect((await post("/mail/digest", 4)).body).toBe(5);
   const started = await cluster.client.start(mail.handlers.welcome, { to: "c" });
   expect(await cluster.client.result(started)).toBe("1 sent");

@@ -8,7 +8,7 @@ useTestCluster({ namespace: undefined });
 
 const inVirtualTime = (ms: number) => new Promise<void>((resolve) => void cluster.time.after(ms, resolve));
 
-test("a worker with old code gives a process back each time that it gets it", async () => {
+test("a worker with old code gives a run back each time that it gets it", async () => {
   const order = (version: number) => workflow("order", { version }, (p) => p.step("attempt", () => p.info.attempt));
   const fetch: typeof cluster.fetch = async (url, init) => {
     const response = await cluster.fetch(url, init);
@@ -25,7 +25,7 @@ test("a worker with old code gives a process back each time that it gets it", as
   await cluster.complete(old.stop());
 });
 
-test.each([0, 500])("heartbeats that take %i ms do not lock the state again after its put-back", async (lateMs) => {
+test.each([0, 500])("heartbeats that take %i ms do not lock the state again after its commit", async (lateMs) => {
   const copy = workflow("copy", { version: 1 }, async (p) => {
     await p.step("rows", (step) => [1, 2].forEach((row) => step.heartbeat(row)));
     await p.sleep("1m");

@@ -67,7 +67,7 @@ describe("p.log", () => {
     expect(lines.find(([, text]) => text === "in a step")?.[2]).toEqual({ ...own, step: "work", attempt: 1 });
   });
 
-  test("writes a line once when the service refuses a put-back and the code runs again", async () => {
+  test("writes a line once when the service refuses a commit and the code runs again", async () => {
     const { logger, texts } = collect();
     await cluster.client.closeChannel("closed");
     const { result } = await start(
@@ -88,7 +88,7 @@ describe("p.log", () => {
     expect(texts()).toEqual(["before", "closed by me", "it was closed"]);
   });
 
-  test("can be added to a running process, and its logger may read the clock", async () => {
+  test("can be added to a running run, and its logger may read the clock", async () => {
     const version = (log: (p: ProcessContext, text: string) => void) =>
       workflow("changed", { version: 1 }, async (p) => {
         log(p, "one");
@@ -143,7 +143,7 @@ describe("a line for each failure", () => {
     throw new Failure("sold out", { code: "sold_out", details: { card: "4111" } });
   };
 
-  test("names the process, the step, the attempt and the reason", async () => {
+  test("names the run, the step, the attempt and the reason", async () => {
     const { logger, lines } = collect();
     const { result } = await start(failing, { logger });
     await cluster.complete(result().catch(() => undefined));

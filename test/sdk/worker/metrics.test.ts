@@ -22,7 +22,7 @@ async function read(register: Registry, ...names: readonly string[]): Promise<st
   return lines.filter((line) => names.some((name) => line.startsWith(name))).sort();
 }
 
-test("count what becomes of processes and steps, for all workers of a register", async () => {
+test("count what becomes of runs and steps, for all workers of a register", async () => {
   const register = new Registry();
   const options = { workflows: [order], metrics: register, warn: () => undefined, linger: 0 };
   const first = cluster.worker({ ...options, concurrency: 5 });

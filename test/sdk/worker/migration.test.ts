@@ -1,5 +1,5 @@
 /**
- * New code for processes that wait: one more case in an endless loop, and keyed objects.
+ * New code for runs that wait: one more case in an endless loop, and keyed objects.
  */
 import { describe, expect, test } from "vitest";
 import { newData } from "../../../sdk/values/start.js";
@@ -20,7 +20,7 @@ useTestCluster();
 
 type Body = (n: number, p: LoopContext) => Promise<number | LoopDone<number>>;
 
-/** A cart in a loop of the main function, in a thread, and in a loop within a loop. */
+/** A cart in a loop of the main function, in a branch, and in a loop within a loop. */
 const places = {
   "a loop": (version: number, body: Body) => workflow<null, number>("cart", options(version), (p) => p.loop(0, body)),
   "a thread": (version: number, body: Body) =>
@@ -63,7 +63,7 @@ test.each(Object.entries(places))("W4 %s that waits takes new code, and loses no
   expect(await cluster.client.result(started)).toBe(111);
 });
 
-test("a replay shows whether waiting processes take new code, and where they wait then", async () => {
+test("a replay shows whether waiting runs take new code, and where they wait then", async () => {
   const cart = places["a loop"];
   cluster.worker({ workflows: [cart(1, add)] });
   const started = await cluster.client.start(cart(1, add), null);
@@ -110,7 +110,7 @@ describe("an event of the old code", () => {
     expect(await cluster.client.result(started)).toBe(11);
   });
 
-  test("is taken once if it comes while the process moves", async () => {
+  test("is taken once if it comes while the run moves", async () => {
     const cart = places["a thread"];
     const old = cluster.worker({ workflows: [cart(1, add)] });
     const started = await cluster.client.start(cart(1, add), null);
@@ -120,7 +120,7 @@ describe("an event of the old code", () => {
     let puts = 0;
     const codec: Codec = {
       name: "late",
-      // The new code has run, and its first put-back is on its way.
+      // The new code has run, and its first commit is on its way.
       encode: async (text) => {
         if (puts++ === 0) await cluster.client.send("add", 10);
         return new TextEncoder().encode(text);

@@ -1,4 +1,4 @@
-/** Stores take effect once, though the service remembers no answer for them. */
+/** Stores take effect once, though the service remembers no response for them. */
 import { expect, test } from "vitest";
 import type { Fetch } from "../../../sdk/client.js";
 import { workflow, worker } from "../../../sdk/sdk.js";
@@ -43,7 +43,7 @@ test("only a wait, and the checkpoint after a new result, leave a remembered ans
   expect(await play(cluster.fetch)).toEqual(["checkpoint", "put-back"]);
 });
 
-test("each first answer is lost", async () => {
+test("each first response is lost", async () => {
   let attempts = 0;
   await play(async (url, init) => {
     const response = await cluster.fetch(url, init);

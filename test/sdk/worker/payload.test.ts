@@ -1,5 +1,5 @@
 /**
- * Processes that grow large: said early and once, refused with the name of what is large.
+ * Runs that grow large: said early and once, refused with the name of what is large.
  */
 import { beforeEach, describe, expect, test } from "vitest";
 import { encrypted, workflow, type ProcessContext } from "../../../sdk/sdk.js";
@@ -21,7 +21,7 @@ function start<T>(run: (p: ProcessContext) => Promise<T>, codec?: ReturnType<typ
   return cluster.newClient(options).start(definition, null, { id: "1" });
 }
 
-describe("what a process puts back", () => {
+describe("what a run commits", () => {
   test("is warned of once for each step of its size, with what is large", async () => {
     await start(async (p) => {
       await p.step("small", () => "s".repeat(100 * kib));
@@ -69,7 +69,7 @@ describe("what a process puts back", () => {
   });
 });
 
-test("a process that the service does not take is paused, with what is too large", async () => {
+test("a run that the service does not take is paused, with what is too large", async () => {
   const started = await start(async (p) => {
     await p.step("fetch", () => "x".repeat(4 * kib * kib));
     await p.recv("never");

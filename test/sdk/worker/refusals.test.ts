@@ -1,5 +1,5 @@
 /**
- * What stands between a worker and its runs: gateways, the limits of a token, and states that name a foreign process.
+ * What stands between a worker and its runs: gateways, the limits of a token, and states that name a foreign run.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -48,7 +48,7 @@ test.each([
   ["too many headers", "done", () => own(431, "too_large", "The headers are too large.", "/state")],
   ["a request that the node could not read", "done", () => own(400, "bad_request", "It is not valid HTTP/1.1.")],
   ["a refusal of the content", "paused", () => own(400, "too_deep", "Nested too deeply.", "/state")],
-])("after put-backs got %s, the run is %s", async (_, status, response) => {
+])("after commits got %s, the run is %s", async (_, status, response) => {
   behind((_, method) => method === "PATCH" && cluster.time.now() < endMs && response());
   const endMs = cluster.time.now() + 500;
   expect(await statusAfter(5000)).toBe(status);

@@ -1,5 +1,5 @@
 /**
- * A process replayed from what `GET /state/{id}` answers: its trace, or where code and journal part.
+ * A run replayed from what `GET /state/{id}` answers: its trace, or where code and journal part.
  */
 import { describe, expect, test } from "vitest";
 import type { StateOut } from "../../../sdk/client.js";
@@ -59,7 +59,7 @@ describe("a replay", () => {
     expect(trace.at(-1)).not.toHaveProperty("entry");
   });
 
-  test("shows how often a step was tried, and the end of a process that has just come to it", async () => {
+  test("shows how often a step was tried, and the end of a run that has just come to it", async () => {
     const state = await saved();
     await cluster.client.send("paid", 30);
     await cluster.advance("2s");
@@ -117,7 +117,7 @@ describe("a replay of other code", () => {
     expect(warnings.join()).toContain("Math.random()");
   });
 
-  test("takes the version of the state if it is there, and refuses what is no such process", async () => {
+  test("takes the version of the state if it is there, and refuses what is no such run", async () => {
     const state = await saved();
     expect((await replay([other(() => Promise.resolve(1)), order], state)).mismatch).toBeUndefined();
     const stranger = workflow("stranger", { version: 1 }, () => Promise.resolve());

@@ -1,5 +1,5 @@
 /**
- * Processes by callback: what is stored with the answer, what through the API, and whose calls are taken.
+ * Runs by callback: what is stored with the response, what through the API, and whose calls are taken.
  */
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
@@ -12,7 +12,7 @@ const callback = "http://app/slct";
 
 useTestCluster({ namespace: undefined });
 
-/** A handler with one process, which is started: under the key 1. */
+/** A handler with one run, which is started: under the key 1. */
 async function served<T>(run: (p: ProcessContext) => Promise<T>, options: Partial<ServeOptions> = {}) {
   const definition = workflow<null, T>("served", { version: 1 }, run);
   const warnings: string[] = [];
@@ -85,7 +85,7 @@ describe.each(["with its answer", "by requests"])("everything is stored %s", (ho
   });
 });
 
-test("what takes longer than an answer may goes on after 202", async () => {
+test("what takes longer than a response may goes on after 202", async () => {
   let finish: ((value: string) => void) | undefined;
   const works: Promise<void>[] = [];
   const { id, handler, result } = await served(
@@ -147,7 +147,7 @@ describe("calls are refused", () => {
     expect(await ask(make, { secrets: [secret, otherSecret] })).toBe(200);
   });
 
-  test("for a process that is not here another time, for one that breaks the rules for good", async () => {
+  test("for a run that is not here another time, for one that breaks the rules for good", async () => {
     const { id, handler, warnings } = await served(async (p) => {
       await p.sleep("1s");
       return Math.random();

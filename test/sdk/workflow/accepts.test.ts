@@ -78,7 +78,7 @@ const begin = () =>
 const call = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>
   cluster.complete(cluster.client.result(await cluster.client.start(ref, input)));
 
-test("W21 a wrong input fails its process, whoever calls", async () => {
+test("W21 a wrong input fails its run, whoever calls", async () => {
   begin();
   const refused = { name: "Failure", code: "invalid_value", message: "the input: not positive" };
   for (const ref of [shop.handlers.take, account.of("a").take, alone]) {

@@ -1,5 +1,5 @@
 /**
- * Errors in process code that are no outcome: the process is paused with the line, and continues when it is mended.
+ * Errors in process code that are no outcome: the run is paused with the line, and continues when it is mended.
  */
 import { describe, expect, test } from "vitest";
 import { channel, Failure, replay, workflow, type ProcessContext } from "../../../sdk/sdk.js";
@@ -39,7 +39,7 @@ async function mend(code: (p: ProcessContext, length: () => number) => PromiseLi
   return { paused, warnings, result, charges };
 }
 
-describe("W19 an error that is no Failure pauses the process, and no step runs again when it is mended", () => {
+describe("W19 an error that is no Failure pauses the run, and no step runs again when it is mended", () => {
   test.each<[string, (p: ProcessContext, length: () => number) => PromiseLike<unknown>]>([
     ["at once after a step", (_, length) => Promise.resolve().then(length)],
     ["later", (p, length) => p.sleep("1m").then(length)],
@@ -109,7 +109,7 @@ test("the caller is told soon, and a replay shows the line", async () => {
   expect(error).toMatchObject({ code: "bug", message: expect.stringMatching(/\(bugs\.test\.ts:\d+\)/) as string });
 });
 
-test("outcomes end the process as before: a Failure, and what p itself throws", async () => {
+test("outcomes end the run as before: a Failure, and what p itself throws", async () => {
   const ends = order(async (p, { customer }) => {
     if (customer) throw new Failure("sold out", { code: "sold_out" });
     await p.recv("closed");

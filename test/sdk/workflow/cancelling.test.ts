@@ -1,5 +1,5 @@
 /**
- * A cancellation that comes at a bad time: while no wait is open, or while the process undoes what it did.
+ * A cancellation that comes at a bad time: while no wait is open, or while the run compensates what it did.
  */
 import { describe, expect, test } from "vitest";
 import { end, act, Failure, goto, machine, type ProcessContext } from "../../../sdk/sdk.js";
@@ -13,7 +13,7 @@ function longStep() {
   const run = () => new Promise<string>((resolve) => (finish = () => resolve("done")));
   return {
     run,
-    /** Cancels the process in the middle of the step, and lets the step end after the worker has heard of it. */
+    /** Cancels the run in the middle of the step, and lets the step end after the worker has heard of it. */
     async cancelDuring(id: string): Promise<void> {
       await until(() => finish !== undefined);
       await cluster.client.cancel(id, "too late");
@@ -24,7 +24,7 @@ function longStep() {
 }
 
 let heard = false;
-/** Runs a process that is cancelled in the middle of its first long step. */
+/** Runs a run that is cancelled in the middle of its first long step. */
 async function cancelled(run: (p: ProcessContext, long: (p: ProcessContext) => Promise<string>) => Promise<unknown>) {
   heard = false;
   const long = longStep();
@@ -61,7 +61,7 @@ describe("a cancellation during a step", () => {
     expect(log.at(-1)).toBe("clean");
   });
 
-  test("meets the next step, and what was done is undone", async () => {
+  test("meets the next step, and what was done is compensated", async () => {
     const log: string[] = [];
     const result = await cancelled(async (p, long) => {
       p.defer(() => p.step("refund", () => void log.push("refund")));
@@ -118,7 +118,7 @@ describe("a cancellation during a step", () => {
     expect(await result()).toEqual(["done", "cancelled", "slept"]);
   });
 
-  test("comes with the error of the thread that it met", async () => {
+  test("comes with the error of the branch that it met", async () => {
     const log: string[] = [];
     const result = await cancelled(async (p, long) => {
       const thread = p.go(async (p) => {
@@ -179,7 +179,7 @@ test("code behind a loop that was cancelled is told once, on every worker", asyn
   expect(await cluster.client.vars(id)).toEqual({ cleaned: true });
 });
 
-test("a cancellation does not interrupt the undoing of a process that has failed", async () => {
+test("a cancellation does not interrupt the compensating of a run that has failed", async () => {
   const log: string[] = [];
   let attempts = 0;
   const { id, result } = await start(async (p) => {

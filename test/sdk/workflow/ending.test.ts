@@ -1,5 +1,5 @@
 /**
- * Loops, cancellation, undoing: how parts of a process end, and the process itself.
+ * Loops, cancellation, compensating: how parts of a run end, and the run itself.
  */
 import { describe, expect, test } from "vitest";
 import { Failure, workflow } from "../../../sdk/sdk.js";
@@ -74,7 +74,7 @@ describe("loops", () => {
     await expect(result()).rejects.toMatchObject({ code: "cancelled" });
   });
 
-  test("beside a loop nothing may be asked for but by a thread", async () => {
+  test("beside a loop nothing may be asked for but by a branch", async () => {
     const { id } = await start(async (p) => {
       void p.loop(0, async (n, inner) => {
         await inner.sleep("1s");
@@ -171,7 +171,7 @@ describe("cancellation", () => {
     const worker = cluster.worker({ workflows: [definition], cached: 0 });
     await cluster.untilQuiescent();
     const stopped = worker.stop();
-    // Its put-back still waits for the next result.
+    // Its commit still waits for the next result.
     await cluster.advance("1s");
     await stopped;
     await cluster.client.cancel(started.id);
@@ -198,8 +198,8 @@ describe("cancellation", () => {
   });
 });
 
-describe("undoing", () => {
-  test("happens in reverse order when the process fails, and its own errors are told", async () => {
+describe("compensating", () => {
+  test("happens in reverse order when the run fails, and its own errors are told", async () => {
     const compensated: number[] = [];
     const { result } = await start(async (p) => {
       for (const n of [1, 2, 3]) {

@@ -1,5 +1,5 @@
 /**
- * Processes with a long journal: it moves to the journal of the state, and only what is new is sent.
+ * Runs with a long journal: it moves to the journal of the state, and only what is new is sent.
  */
 import { expect, test } from "vitest";
 import { encrypted, type JournalEntry, type PatchBody } from "../../../sdk/client.js";
@@ -11,7 +11,7 @@ useTestCluster();
 
 const page = (at: number) => `${at} ${"x".repeat(4096)}`;
 const steps = 30;
-/** Bytes of put-backs. */
+/** Bytes of commits. */
 let sent: number[] = [];
 let begun: number[] = [];
 
@@ -33,7 +33,7 @@ const pages = workflow("pages", { version: 1 }, async (p) => {
 });
 const expected = [...Array.from({ length: steps }, (_, at) => page(at)), "now", "end", "over"];
 
-test("W18 each put-back sends only the new steps, and another worker continues", async () => {
+test("W18 each commit sends only the new steps, and another worker continues", async () => {
   watch();
   const first = cluster.worker({ workflows: [pages] });
   const { id } = await cluster.client.start(pages);
@@ -116,6 +116,6 @@ test("on a service without journals all of it stays in Data, and moves when ther
   cluster.worker({ workflows: [pages] });
   await cluster.client.send("go on", "now");
   expect(await cluster.client.result(id)).toEqual(expected);
-  // The first put-back brings all entries, the last one only its own.
+  // The first commit brings all entries, the last one only its own.
   expect(kept).toEqual([0, steps + 3]);
 });

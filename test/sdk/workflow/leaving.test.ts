@@ -1,5 +1,5 @@
 /**
- * What a process leaves behind: tasks that nobody awaits any more, records of channels that nobody will close again.
+ * What a run leaves behind: tasks that nobody awaits any more, records of channels that nobody will close again.
  */
 import { describe, expect, test } from "vitest";
 import { activity, collector, implement, workflow } from "../../../sdk/sdk.js";
@@ -64,7 +64,7 @@ describe("an activity that was called in a loop and not awaited", () => {
   });
 });
 
-describe("channels of processes that are forgotten", () => {
+describe("channels of runs that are forgotten", () => {
   const quick = workflow("quick", { version: 1 }, async (p, how: string) => {
     const [promise, buffered] = [p.promise(), p.chan(3)];
     p.resolve(promise.id, how);

@@ -1,5 +1,5 @@
 /**
- * Processes as explicit state machines.
+ * Runs as explicit state machines.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
 import type { Case, createClient, Fired } from "../../../sdk/client.js";

@@ -82,7 +82,7 @@ describe("an object", () => {
     await expect(cluster.client.result(failed)).rejects.toMatchObject({ code: "unknown_handler" });
   });
 
-  test("is called by processes, now and later, and raced against time", async () => {
+  test("is called by runs, now and later, and raced against time", async () => {
     const caller = workflow("caller", { version: 1 }, async (p) => {
       p.spawn(alice.add, 100, { startAt: p.now() + 86_400_000 });
       const now = await p.call(alice.add, 5);
@@ -109,7 +109,7 @@ describe("an object", () => {
     expect(Selects.length).toBe(2);
   });
 
-  test("outlives a thread that fails, and what cannot be stored", async () => {
+  test("outlives a branch that fails, and what cannot be stored", async () => {
     const busy = object(
       "busy",
       { version: 1 },

@@ -1,5 +1,5 @@
 /**
- * What a process has to do with others: its threads, other processes, promises.
+ * What a run has to do with others: its branches, other runs, promises.
  */
 import { describe, expect, test } from "vitest";
 import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
@@ -7,7 +7,7 @@ import { cluster, failureOf, startAndSettle as start, useTestCluster } from "../
 
 useTestCluster({ seed: 3 });
 
-describe("threads", () => {
+describe("branches", () => {
   test("run beside each other and may be awaited", async () => {
     const { result } = await start(async (p) => {
       const slow = p.go(async (p) => (await p.sleep("2s"), "slow"));
@@ -19,7 +19,7 @@ describe("threads", () => {
     expect(await result()).toEqual(["quick", begin + 1000, "slow", begin + 2000]);
   });
 
-  test("end with the process", async () => {
+  test("end with the run", async () => {
     const { id, result } = await start(async (p) => {
       void p.go(async (p) => p.recv("never"));
       await p.sleep("1s");
@@ -30,7 +30,7 @@ describe("threads", () => {
     await expect(cluster.client.getChannel("never")).rejects.toMatchObject({ code: "not_found" });
   });
 
-  test("an error that nobody awaits ends the process", async () => {
+  test("an error that nobody awaits ends the run", async () => {
     const { result } = await start(async (p) => {
       void p.go(async (p) => {
         await p.sleep("1s");
@@ -58,7 +58,7 @@ describe("threads", () => {
   });
 });
 
-describe("other processes", () => {
+describe("other runs", () => {
   const double = workflow("double", { version: 1 }, async (p, n: number) => {
     await p.sleep("1s");
     if (n < 0) throw new Failure("negative", { code: "negative", details: { n } });
@@ -152,7 +152,7 @@ describe("promises", () => {
   });
 });
 
-test("W44 W48 what is awaited has catch and finally, and a start needs no input if the process takes none", async () => {
+test("W44 W48 what is awaited has catch and finally, and a start needs no input if the run takes none", async () => {
   const failing = workflow("failing", { version: 1 }, () =>
     Promise.reject<string>(new Failure("no", { code: "refused" })),
   );

@@ -1,5 +1,5 @@
 /**
- * The channels of a process belong to it: they stay while somebody may ask for them, and then go by themselves.
+ * The channels of a run belong to it: they stay while somebody may ask for them, and then go by themselves.
  */
 import { expect, test } from "vitest";
 import { object, workflow, type ObjectContext, type ProcessContext } from "../../../sdk/sdk.js";
@@ -46,7 +46,7 @@ test("W24 a parent that calls the same ID again gets the new result, though it c
   expect(await cluster.client.result(started)).toEqual(["first", "second"]);
 });
 
-test("W50 an endless process keeps no channels of old iterations, except those that it knows", async () => {
+test("W50 an endless run keeps no channels of old iterations, except those that it knows", async () => {
   const endless = workflow("endless", { version: 1 }, (p) =>
     p.loop("", async (kept, p) => {
       const promise = p.promise<string>();
@@ -69,14 +69,14 @@ test("W50 an endless process keeps no channels of old iterations, except those t
   await expect(cluster.client.resolve(last, "again")).rejects.toMatchObject({ code: "closed" });
   await cluster.advance("30 days");
   const { promise: current } = await cluster.client.vars(id);
-  // The call of the current iteration is not over for the process.
+  // The call of the current iteration is not over for the run.
   expect(await chans()).toEqual([expect.stringMatching(/^echo\/.*\/result$/), `${id}/cancel`, known, current]);
   await cluster.client.cancel(id);
   await cluster.advance("30 days");
   expect(await chans()).toEqual([]);
 });
 
-test("W11 W39 a cancellation of nobody says so, and does not meet a later process unless it is told to", async () => {
+test("W11 W39 a cancellation of nobody says so, and does not meet a later run unless it is told to", async () => {
   cluster.worker({ workflows: [echo] });
   const { client } = cluster;
   expect(await client.cancel("echo/a", "typing error")).toBe(false);
@@ -105,7 +105,7 @@ test("W50 W51 messages to an object, and the promises of their handlers, leave n
   expect((await cluster.client.listChannels()).Channels).toMatchObject([{ Receivers: 1 }, { Receivers: 1 }]);
 });
 
-test("W52 a buffer goes with its process, although nobody has taken its values", async () => {
+test("W52 a buffer goes with its run, although nobody has taken its values", async () => {
   const fills = workflow("fills", { version: 1 }, async (p) => {
     const buffered = p.chan<number>(3);
     for (const n of [1, 2]) await p.send(buffered, n);

@@ -31,7 +31,7 @@ describe("steps", () => {
     expect(await result()).toEqual(["a", "b", "c"]);
   });
 
-  test("may be many, in a worker of many processes, and nothing is taken for a leak", async () => {
+  test("may be many, in a worker of many runs, and nothing is taken for a leak", async () => {
     const warnings: string[] = [];
     const listen = ({ name }: Error) => void warnings.push(name);
     globalThis.process.on("warning", listen);
@@ -144,7 +144,7 @@ describe("steps", () => {
     expect(await result()).toEqual(["object", false, null, "not_durable"]);
   });
 
-  test("do not hold up the timers of other threads", async () => {
+  test("do not hold up the timers of other branches", async () => {
     let finish: () => void = () => undefined;
     const { result } = await start(
       async (p) => {

@@ -1,5 +1,5 @@
 /**
- * What becomes of the other threads of a process when it fails or is cancelled: they stop before anything is undone.
+ * What becomes of the other branches of a run when it fails or is cancelled: they stop before anything is compensated.
  */
 import { beforeEach, expect, test } from "vitest";
 import type { createClient } from "../../../sdk/client.js";
@@ -11,12 +11,12 @@ import { failureOf, until } from "../cluster-fixture.js";
 const path = new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href;
 const released = (await import(path)) as typeof sdk & { readonly createClient: typeof createClient };
 
-/** What happened outside of the processes, in order. */
+/** What happened outside of the runs, in order. */
 let log: string[] = [];
 beforeEach(() => void (log = []));
 const note = (p: ProcessContext, what: string) => p.step(what, () => void log.push(what));
 
-/** Fails at once, and undoes that for two hours. What it shares `p` with would go on for an hour. */
+/** Fails at once, and compensates that for two hours. What it shares `p` with would go on for an hour. */
 async function failing(p: ProcessContext): Promise<void> {
   p.defer(async () => {
     await p.sleep("1h");
@@ -64,7 +64,7 @@ test.each<{ workers: ["old" | "new", number][]; logged: string }>([
     logged: "charge, ship, bill, undo, undone",
   },
   { workers: [["new", 200]], logged: "undo, undone" },
-  // The old worker starts the threads again.
+  // The old worker starts the branches again.
   {
     workers: [
       ["new", 10],
@@ -73,7 +73,7 @@ test.each<{ workers: ["old" | "new", number][]; logged: string }>([
     ],
     logged: "undo, charge, undone",
   },
-])("undoing that began with release 0.1.0 goes on as there: $workers", async ({ workers, logged }) => {
+])("compensating that began with release 0.1.0 goes on as there: $workers", async ({ workers, logged }) => {
   const cluster = createTestCluster();
   const { fetch, time: clock } = cluster;
   const options = { version: 1 };
@@ -124,7 +124,7 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
   await cluster.close();
 });
 
-test("the activities that a failed process has called are cancelled before it undoes anything", async () => {
+test("the activities that a failed run has called are cancelled before it compensates anything", async () => {
   const cluster = createTestCluster();
   const slow = activity<null, null>("bank", "charge");
   let state = "";

@@ -1,5 +1,5 @@
 /**
- * Release 0.1.0 has let values pass that are refused today. The processes that have done so go on.
+ * Release 0.1.0 has let values pass that are refused today. The runs that have done so go on.
  */
 import { expect, test } from "vitest";
 import type { createClient } from "../../../sdk/client.js";

@@ -11,7 +11,7 @@ useTestCluster();
 const deep = (levels: number): unknown => (levels === 0 ? 1 : [deep(levels - 1)]);
 const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 
-/** What a process is told that gives `value` to a step, a send, a call, a close and a loop, and then ends with it. */
+/** What a run is told that gives `value` to a step, a send, a call, a close and a loop, and then ends with it. */
 async function errorsOf(value: unknown) {
   const places: ((p: ProcessContext) => PromiseLike<unknown>)[] = [
     (p) => p.step("make", () => value),
@@ -99,7 +99,7 @@ test.each<[string, (p: ProcessContext) => unknown, RegExp]>([
   ["an invalid date", (p) => p.at(new Date(NaN)), /not a time: Invalid Date/],
   ["a time without a zone", (p) => p.at("2031-03-30T02:30:00"), /not a time: 2031-03-30T02:30:00; .*zone/],
   ["no duration", (p) => p.after(String("soon")), /not a duration: "soon"/],
-])("W30 %s pauses the process at its line", async (_, wrong, message) => {
+])("W30 %s pauses the run at its line", async (_, wrong, message) => {
   const { id } = await start(async (p) => void (await (wrong(p) as Promise<void>)), { warn: () => undefined });
   await cluster.untilQuiescent();
   const { Status, PausedReason } = await cluster.client.getState(id);

@@ -1,5 +1,5 @@
 /**
- * What a process waits for: selects, channels, timers.
+ * What a run waits for: selects, channels, timers.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
 import { channel, otherwise, recv, type StandardSchema } from "../../../sdk/client.js";
@@ -90,7 +90,7 @@ describe("channels", () => {
     expect(await result()).toBe("closed");
   });
 
-  test("two threads of one process meet on a channel of their own", async () => {
+  test("two branches of one run meet on a channel of their own", async () => {
     const { result } = await start(async (p) => {
       const chan = p.chan<number>();
       const sum = p.go(async (p) => (await p.recv(chan)) + (await p.recv(chan)));

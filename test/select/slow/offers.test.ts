@@ -1,5 +1,5 @@
 /**
- * Random starts, hand-outs, releases and pauses of runs of three types, at limits of their definitions. The test plays the workers.
+ * Random starts, deliveries, releases and pauses of runs of three types, at limits of their definitions. The test plays the workers.
  * The session checks all records after each entry. `OFFER_SEEDS` sets how many seeds run.
  */
 import { expect, test } from "vitest";

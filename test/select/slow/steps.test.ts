@@ -62,7 +62,7 @@ test.each<[string, Command, (readonly Command[])?]>([
   expect(view.entries()).toEqual(whole.view.entries());
 });
 
-test("a put-back that cancels many selects", () => {
+test("a commit that cancels many selects", () => {
   const engine = open([put("a", apart)]);
   const response = engine.answer(lock);
   const token = response.kind === "handOuts" ? response.handOuts[0]?.state.lock?.token : undefined;

@@ -1,5 +1,5 @@
 /**
- * Process steps by callback. The service calls an HTTP server in this process. Its answer stores the state again with a
+ * Process steps by callback. The service calls an HTTP server in this process. Its response stores the state again with a
  * select that completes at once, so the next callback follows.
  */
 import { createServer, type Server } from "node:http";

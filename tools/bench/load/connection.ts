@@ -25,7 +25,7 @@ export class Connection {
   readonly #always: string;
   #received: Buffer[] = [];
   #receivedBytes = 0;
-  /** Length of the answer that is arriving, known when its head has arrived. */
+  /** Length of the response that is arriving, known when its head has arrived. */
   #wantedBytes = 0;
   #waiting: { resolve: (response: BenchResponse) => void; reject: (error: Error) => void } | undefined;
   #failure: Error | undefined;

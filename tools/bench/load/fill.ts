@@ -9,7 +9,7 @@ import { expectResponse, freshPrefix } from "./workload.js";
 /** Items per log entry. More would make applying a single entry too long. */
 const batchItems = 200;
 const loaders = 16;
-/** Nodes answer 503 `overloaded` when they cannot write fast enough. The request had no effect, so it is repeated. */
+/** Nodes respond with 503 `overloaded` when they cannot write fast enough. The request had no effect, so it is repeated. */
 const retryMs = 100;
 const refusedMsMax = 60_000;
 

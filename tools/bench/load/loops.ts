@@ -1,5 +1,5 @@
 /**
- * Sends load to a subject. In a closed loop, each worker sends its next request when the last one is answered. In an
+ * Sends load to a subject. In a closed loop, each worker sends its next request when the last one is served. In an
  * open loop, requests begin at a fixed rate.
  *
  * In the open loop, latency counts from the time when the request should have begun. So a stall of the service delays
@@ -28,7 +28,7 @@ export class Samples {
   readonly latenciesMs: number[] = [];
   /** Operations that ended in the window. */
   operations = 0;
-  /** Requests of an open loop that should have begun in the window and never got an answer. */
+  /** Requests of an open loop that should have begun in the window and never got a response. */
   unanswered = 0;
 
   constructor(window: { readonly fromMs: number; readonly toMs: number }) {
@@ -43,7 +43,7 @@ export class Samples {
   }
 
   /**
-   * A request without an answer counts with the time that it has waited. Without it, the latencies would look too good.
+   * A request without a response counts with the time that it has waited. Without it, the latencies would look too good.
    */
   giveUp(beganMs: number, nowMs: number): void {
     if (!this.#isInside(beganMs)) return;

@@ -7,7 +7,7 @@ export interface Workload<C> {
   readonly name: string;
   /** Number of concurrent workers; each has its own connection. */
   readonly workers: number;
-  /** Without it, every operation must be on disk before it is answered. */
+  /** Without it, every operation must be on disk before it is served. */
   readonly readsOnly?: true;
   /** Any worker can do any round, so the workload can run in an open loop. */
   readonly independent?: true;

@@ -1,4 +1,4 @@
-/** The workloads of slct. They check the content of every answer, not only its status. */
+/** The workloads of slct. They check the content of every response, not only its status. */
 import { callbacks } from "./callbacks.js";
 import type { Connection } from "./connection.js";
 import { percentile } from "./statistics.js";
@@ -92,7 +92,7 @@ export function rendezvous(connections: number): SlctWorkload {
   };
 }
 
-/** Each worker polls for its own process and puts it back with a default select, which makes it pending again. */
+/** Each worker polls for its own process and commits it with a default select, which makes it pending again. */
 export function steps(connections: number): SlctWorkload {
   const data = textOf(10 * 1024);
   const again = `"Data":"${data}","Selects":[{"ID":"1","Cases":[{"Op":4}]}]`;

@@ -3,7 +3,7 @@
  * as little CPU as the HTTP connection that loads slct.
  *
  * It has what etcd's server needs: constant header blocks, answers to SETTINGS and PING, flow control. It does not
- * decode answer headers: an answer without a message is an error. Source: RFC 9113 §4–§6, RFC 7541 §6.2.2, the
+ * decode answer headers: a response without a message is an error. Source: RFC 9113 §4–§6, RFC 7541 §6.2.2, the
  * gRPC-over-HTTP2 protocol.
  */
 import type { Socket } from "node:net";
@@ -55,7 +55,7 @@ export class GrpcConnection {
   /**
    * @param path `/package.Service/Method`
    * @param message as Protocol Buffers, less than 32 KB
-   * @returns the answer's message
+   * @returns the response's message
    */
   call(path: string, message: Buffer): Promise<Buffer> {
     const prefixed = Buffer.alloc(5 + message.length);

@@ -124,7 +124,7 @@ class Writers {
     for (const connection of connections.values()) connection.close();
   }
 
-  /** @returns undefined when there is no answer, because the node is down */
+  /** @returns undefined when there is no response, because the node is down */
   async #try(connections: Map<number, Connection>, at: number, id: string): Promise<BenchResponse | undefined> {
     const node = at % this.#cluster.apis.length;
     try {

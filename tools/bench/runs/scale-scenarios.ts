@@ -29,7 +29,7 @@ async function send(connection: Connection, chan: string): Promise<void> {
   expectResponse(sent.status === 200 && sent.body.includes('"Ok":true'), `send to ${chan}`, sent.body);
 }
 
-/** Takes the oldest pending state below `prefix` and puts it back with `rest`. */
+/** Takes the oldest pending state below `prefix` and commits it with `rest`. */
 async function pollAndCommit(connection: Connection, prefix: string, rest: (id: string) => string): Promise<void> {
   const polled = await connection.request("GET", `/state/poll?prefix=${prefix}&${wait}&lease=60`);
   const [lock, id] = [lockIn(polled.body), /"ID":"([^"]+)"/.exec(polled.body.toString("latin1"))?.[1]];

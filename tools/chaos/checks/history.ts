@@ -15,7 +15,7 @@ export interface Operation {
   readonly invokedMs: number;
   returnedMs: number;
   end: End;
-  /** The `Slct-Index` of the answer, if the log decided it. */
+  /** The `Slct-Index` of the response, if the log decided it. */
   index?: number;
   /** Whether the request writes an entry to the log. */
   readonly writes: boolean;
@@ -32,7 +32,7 @@ export class History {
     this.operations.push(operation);
     let open = false;
     return (end, index) => {
-      // If an earlier try had no answer, it may still take effect, even when a later try certainly failed.
+      // If an earlier try had no response, it may still take effect, even when a later try certainly failed.
       open ||= end === "info";
       operation.end = end === "fail" && open ? "info" : end;
       operation.returnedMs = operation.end === "info" ? Infinity : performance.now();

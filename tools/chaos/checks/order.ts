@@ -1,5 +1,5 @@
 /**
- * Compares the log indices of all answers, over all objects and clients. An operation that began after another one had
+ * Compares the log indices of all responses, over all objects and clients. An operation that began after another one had
  * returned must not have a smaller index. A read with a smaller index is stale.
  */
 import type { Operation } from "./history.js";

@@ -131,7 +131,7 @@ export class Proxy {
     far.once("close", gone);
   }
 
-  /** Takes all bytes since the node's last answer as one request, and sends some of these requests again. */
+  /** Takes all bytes since the node's last response as one request, and sends some of these requests again. */
   #replaySome({ dialer, near, far }: Connection, head: Buffer): void {
     let sent: Buffer[] = [];
     let bytes = 0;

@@ -17,7 +17,7 @@ export interface Ended {
 
 export const stepsEach = 8;
 const paceMs = 60;
-/** Shares of the calls that the receiver answers with an error, or does not answer. */
+/** Shares of the calls that the receiver answers with an error, or does not respond. */
 const errorRate = 0.05;
 const silenceRate = 0.03;
 /** How long each request waits for the end of a process. */

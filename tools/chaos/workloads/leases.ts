@@ -20,7 +20,7 @@ export interface Holding {
   readonly fromMs: number;
   readonly untilMs: number;
   readonly n: number;
-  /** The answer to the put with this lock. */
+  /** The response to the put with this lock. */
   put?: "accepted" | "refused";
 }
 

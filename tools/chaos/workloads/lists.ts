@@ -1,6 +1,6 @@
 /**
  * Lists in states. Clients append by compare-and-set on the version, and read several lists in one request. One serial
- * order must explain all answers.
+ * order must explain all responses.
  */
 import { performance } from "node:perf_hooks";
 import { checkAppends, type AppendOperation } from "../checks/append-graph.js";

@@ -1,6 +1,6 @@
 /**
  * Unique values through buffered channels. Each acknowledged value must arrive once and in order, and no other values
- * may arrive. Some sends are not repeated when there is no answer, so their outcome stays unknown.
+ * may arrive. Some sends are not repeated when there is no response, so their outcome stays unknown.
  */
 import { performance } from "node:perf_hooks";
 import { ChaosClient, isUntouched, type Target } from "../client.js";
@@ -35,7 +35,7 @@ const senders = 2;
 const receivers = 2;
 const paceMs = 25;
 const waitSeconds = 1;
-/** Share of the sends that are not repeated when there is no answer. */
+/** Share of the sends that are not repeated when there is no response. */
 const unknownShare = 0.3;
 
 export function queue(target: Target): Workload {

@@ -1,5 +1,5 @@
 /**
- * No work is repeated unless a dry run has said so, and no run relies on work that is undone.
+ * No work is repeated unless a dry run has said so, and no run relies on work that is compensated.
  */
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import type { EventOf } from "../history.js";
@@ -89,7 +89,7 @@ function* chargeCompensated(facts: Facts): Iterable<string> {
   }
 }
 
-/** A result cannot be taken back. So a run is not at fault if the work that it has got or copied is undone after that. */
+/** A result cannot be taken back. So a run is not at fault if the work that it has got or copied is compensated after that. */
 function isCompensatedLater(facts: Facts, done: EventOf<"completed">, refund: EventOf<"refunded">): boolean {
   const charged = pathOfReceipt(refund.receipt);
   if (rootOf(charged) !== rootOf(done.run.path)) {

@@ -77,7 +77,7 @@ function* retryRefused(facts: Facts): Iterable<string> {
 }
 
 /**
- * A step also counts as aborted if its answer came at the moment of a failure or a crash, so that it may not be stored. That answer
+ * A step also counts as aborted if its response came at the moment of a failure or a crash, so that it may not be stored. That answer
  * may itself be a failure.
  */
 function hasAbortedOnce(facts: Facts, verb: Moment): boolean {

@@ -62,7 +62,7 @@ function* bookedTwice(facts: Facts): Iterable<string> {
       yield `"${first.value}" is booked with two keys`;
 }
 
-/** The caller of a request gets the answer to its own question, and is not told that nobody took a request that the code took. */
+/** The caller of a request gets the response to its own question, and is not told that nobody took a request that the code took. */
 function* responseUntrue(facts: Facts): Iterable<string> {
   for (const { value, answer: response } of facts.all("asked")) {
     if (typeof response === "string" && response !== value) yield `"${value}" gets the answer to "${response}"`;

@@ -52,7 +52,7 @@ function* inTakes(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
       yield { ...call, holder: `${call.run} at ${call.place}`, key: "" };
 }
 
-/** An attempt of the activity holds its place from its call to its answer. */
+/** An attempt of the activity holds its place from its call to its response. */
 function* inActivity(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
   for (const call of calls.filter(({ kind }) => kind === "bill")) {
     const responses = facts.all("answer").filter((response) => response.call === call.index);

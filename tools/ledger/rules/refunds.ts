@@ -1,5 +1,5 @@
 /**
- * A compensation undoes its own work, once, and is never forgotten.
+ * A compensation compensates its own work, once, and is never forgotten.
  */
 import { before, between, repeats, type Facts, type Rule } from "../facts.js";
 import { isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";

@@ -1,7 +1,7 @@
 /**
- * Compares every request of the clients and its answer with the log.
+ * Compares every request of the clients and its response with the log.
  *
- * An answer has the index of its entry, and must equal the outcome that the reference computed for that entry. A refused
+ * A response has the index of its entry, and must equal the outcome that the reference computed for that entry. A refused
  * request must not be in the log, and no request may be in it twice. If a request ended without a clear answer, it may be
  * in the log or not. The idea is from openraft's oracle.rs.
  */
@@ -33,7 +33,7 @@ export class Oracle {
   /** Index of each committed command, also of those that nodes send themselves. None may be committed twice. */
   readonly #committed = new Map<string, Index>();
   /**
-   * Waiting requests by their refs: those that got a result, with its index, and those that were answered without one.
+   * Waiting requests by their refs: those that got a result, with its index, and those that were served without one.
    */
   readonly #served = new Map<string, Index>();
   readonly #empty = new Set<string>();
@@ -100,7 +100,7 @@ export class Oracle {
     }
   }
 
-  /** Notes that the request was answered without a result. A result that it gets later would be lost. */
+  /** Notes that the request was served without a result. A result that it gets later would be lost. */
   #onEmpty(ref: Origin | undefined): void {
     if (ref === undefined) return;
     const index = this.#served.get(nameOf(ref));
@@ -159,12 +159,12 @@ function problemOf(
   return found ? undefined : "not served there";
 }
 
-/** A hand-out whose lease has ended does not count, because another worker may have the state by now. */
+/** A delivery whose lease has ended does not count, because another worker may have the state by now. */
 function isCurrent({ state: { lock } }: StateDelivery, leaseMs: number): boolean {
   return lock === undefined || lock.untilMs > leaseMs;
 }
 
-/** Removes hand-outs whose lease has ended, except from a repeated answer: those may be in use already. */
+/** Removes deliveries whose lease has ended, except from a repeated answer: those may be in use already. */
 function current(outcome: Outcome, leaseMs: number): Outcome {
   if (!outcome.ok || outcome.answer.kind !== "handOuts" || outcome.repeated === true) return outcome;
   const { answer: response } = outcome;

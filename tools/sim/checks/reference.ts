@@ -1,7 +1,7 @@
 /**
  * Applies the committed log to its own copy of the engine, and to a simple model of the documented behaviour.
  *
- * Every node must write the same records for an entry as this engine, and every client must get the same answer.
+ * Every node must write the same records for an entry as this engine, and every client must get the same response.
  * TigerBeetle and Jepsen also check a log with a known order in this way.
  */
 import { applyConfiguration, firstConfiguration, forgetting } from "../../../cluster/members/configuration.js";

@@ -13,7 +13,7 @@ export class VoteChecks {
   /** `node term candidate` → the comparison of the logs at each request. */
   readonly #asked = new Map<string, { readonly isUpToDate: boolean; readonly logs: string }[]>();
 
-  /** Called before the voter processes the request, because its log may be longer when it sends the answer. */
+  /** Called before the voter processes the request, because its log may be longer when it sends the response. */
   asked(voter: Watched, { from, term, lastLogIndex, lastLogTerm }: RequestVote): void {
     if (voter.raft === undefined) return;
     const { lastIndex, lastTerm } = voter.raft.status();

@@ -142,7 +142,7 @@ export class Network {
 
   cut(fromId: NodeId, toId: NodeId): void {
     this.#shift(fromId, toId, 1);
-    // Connections of the other direction get no answers, so they are closed as well.
+    // Connections of the other direction get no responses, so they are closed as well.
     for (const link of this.#between(fromId, toId)) {
       const { generation } = link;
       this.#loop.after(this.#config.silentMs, () => {

@@ -1,8 +1,8 @@
 /**
- * Hand-outs in the naive model: the leases that an entry gives at its end.
+ * Deliveries in the naive model: the leases that an entry gives at its end.
  *
  * Pending states are ordered by the entry in which they became pending, and demands by their registration. Within one
- * entry the engine may choose. So the model does not predict the hand-outs, but checks that no state and no demand was
+ * entry the engine may choose. So the model does not predict the deliveries, but checks that no state and no demand was
  * passed over.
  */
 import type { StateDelivery } from "../../../select/outcome.js";
@@ -24,7 +24,7 @@ export function takes(wanted: ModelDemand, state: ModelState): boolean {
   return wanted.kind === "state" ? state.id === wanted.match : state.id.startsWith(wanted.match);
 }
 
-/** Whether the state has a result, and may be handed out. */
+/** Whether the state has a result, and may be delivered. */
 export function isPending(state: ModelState): boolean {
   if (state.lock || state.paused !== undefined || state.delayedUntilMs !== undefined || state.anonymous) return false;
   return state.selects.some((select) => select.result);
@@ -49,7 +49,7 @@ export function lease(
   world.touched.add(state);
 }
 
-/** @param seen all hand-outs of this entry, in any order */
+/** @param seen all deliveries of this entry, in any order */
 export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: string) => string): void {
   for (const { to, handOuts: deliveries } of seen) {
     let before = -1;

@@ -47,7 +47,7 @@ export function remove(world: World, state: ModelState): void {
   world.dropOwned();
 }
 
-/** Ends the lease. `counts`: this hand-out is a failed attempt. */
+/** Ends the lease. `counts`: this delivery is a failed attempt. */
 export function endLease(world: World, state: ModelState, counts: boolean): void {
   demand(state.lock, "a lease ends");
   if (state.lock.details !== undefined) state.lastDetails = state.lock.details;
@@ -64,7 +64,7 @@ export function fail(world: World, state: ModelState, error: string): void {
   if (state.callback !== undefined) state.failingSinceMs ??= world.nowMs;
 }
 
-/** Whether it was handed out too often, or, with a callback and no limit of its own, failed for too long. */
+/** Whether it was delivered too often, or, with a callback and no limit of its own, failed for too long. */
 function isGivenUp({ version, settings, nowMs }: World, state: ModelState): boolean {
   const { attemptsMax = Infinity, callbackRetryMs = null } = settings ?? {};
   const isCounted = state.attemptsMax !== undefined || callbackRetryMs === null;

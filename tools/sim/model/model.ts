@@ -1,5 +1,5 @@
 /**
- * The naive model of the select engine: it executes each command on plain arrays, and predicts the answer, effects and
+ * The naive model of the select engine: it executes each command on plain arrays, and predicts the response, effects and
  * records.
  *
  * Where the engine may choose, the model takes over its choice and checks that it is allowed. Channels and selects are
@@ -39,7 +39,7 @@ export class Model {
   readonly world = new World();
   #seen!: Seen;
   #entry!: Entry;
-  /** The entry repeats a request whose answer is remembered. */
+  /** The entry repeats a request whose response is remembered. */
   #recalled = false;
   /** Tokens of all leases so far: none may be used twice. */
   readonly #tokens = new Set<string>();
@@ -190,7 +190,7 @@ export class Model {
     return token;
   }
 
-  /** Ends the entry: hands out what became pending, and raises the version of what changed. */
+  /** Ends the entry: delivers what became pending, and raises the version of what changed. */
   #settle(): void {
     const { world } = this;
     this.#learnLives();
@@ -239,7 +239,7 @@ export class Model {
     }
   }
 
-  /** The hand-outs of this entry, each with its demand. The command's own demand is registered here. */
+  /** The deliveries of this entry, each with its demand. The command's own demand is registered here. */
   #grants(): readonly GrantSeen[] {
     const { world } = this;
     const { effects, outcome } = this.#seen.applied;

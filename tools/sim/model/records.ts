@@ -60,7 +60,7 @@ export interface ModelState {
   inherits?: { readonly prefix: string; readonly from: readonly ModelState[] } | undefined;
   /** How the last entry has left it: whether it was over, and what its lease had delivered. */
   before?: { readonly isOver: boolean; readonly delivered: ReadonlySet<string> | undefined };
-  /** The requests that wait for a plain request, and where its answer is remembered. */
+  /** The requests that wait for a plain request, and where its response is remembered. */
   anonymous?: { holders: Ref[]; readonly memory?: string };
 }
 
@@ -123,6 +123,6 @@ export interface ModelDemand {
   readonly leaseMs: number;
   holders: Ref[];
   readonly memory?: string;
-  /** The answer to the PUT when its wait ends without a result. */
+  /** The response to the PUT when its wait ends without a result. */
   readonly otherwise?: string;
 }

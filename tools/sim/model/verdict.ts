@@ -10,7 +10,7 @@ import { demand } from "./model-error.js";
 import type { ModelResult } from "./records.js";
 import { textOf } from "./world.js";
 
-/** The command must be refused with one of these codes, or accepted with an answer that passes `expect`. */
+/** The command must be refused with one of these codes, or accepted with a response that passes `expect`. */
 export type Verdict =
   { readonly refuse: ReadonlySet<ErrorCode> } | { readonly expect: (response: EngineResponse) => void };
 
@@ -34,7 +34,7 @@ export function canon(value: unknown): string {
   });
 }
 
-/** The part of an answer that a repeated request must get again. */
+/** The part of a response that a repeated request must get again. */
 export function memoOf(response: EngineResponse): string {
   return response.kind === "handOuts" ? canon(response.handOuts) : canon(response);
 }
@@ -59,7 +59,7 @@ export function sameResult(mine: ModelResult, engine: Result): boolean {
   );
 }
 
-/** The key under which the answer to `command` is remembered; undefined without a Request-Id. */
+/** The key under which the response to `command` is remembered; undefined without a Request-Id. */
 export function memoryKey(command: Command): string | undefined {
   if (!("requestId" in command) || command.requestId === undefined) return undefined;
   const target = "id" in command ? command.id : "chan" in command ? command.chan : "";

@@ -1,4 +1,4 @@
-/** An answer with processes is lost on its way to a worker. They do not wait for the end of their lease. */
+/** A response with processes is lost on its way to a worker. They do not wait for the end of their lease. */
 import { once } from "node:events";
 import { createServer, request, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -13,7 +13,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** A proxy that loses the answer to the first request that matches. */
+/** A proxy that loses the response to the first request that matches. */
 async function losing(api: string, which: RegExp, lose: (res: ServerResponse) => unknown) {
   let isLost = false;
   const server = createServer((req, res) => {
@@ -64,7 +64,7 @@ test.each([
   ["poll", /poll/, {}],
   ["put-back", /^PATCH .*wait=/, {}],
   ["put-back-without-pulse", /^PATCH .*wait=/, { lease: "30s" }],
-])("W25 a worker that stops gives back what was on its way: %s", async (namespace, which, options) => {
+])("W25 a worker that stops releases what was on its way: %s", async (namespace, which, options) => {
   const { api } = cluster.member("n1");
   const client = createClient({ endpoints: api, namespace });
   const job = workflow("job", { version: 1 }, (p) => p.recv("ready"));

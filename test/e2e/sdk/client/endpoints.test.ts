@@ -84,7 +84,7 @@ test("an error of the caller shows that a node works", async () => {
   expect(seen).toEqual([["/a"], ["/a", "/b"]]);
 });
 
-test("after a single attempt without an answer, the next call goes elsewhere", async () => {
+test("after a single attempt without a response, the next call goes elsewhere", async () => {
   const { get } = await open([(_, res) => res.destroy(), 200]);
   await expect(get("/a", { retry: false })).rejects.toMatchObject({ code: "unreachable" });
   expect(await get("/b", { retry: false })).toMatchObject({ status: 200 });
@@ -125,7 +125,7 @@ test("a node is not left because this program was blocked", async () => {
   expect(seen).toEqual([["/wait"], []]);
 });
 
-test("a wait gets its answer although it takes the last connection of a pool", async () => {
+test("a wait gets its response although it takes the last connection of a pool", async () => {
   const dispatcher = new Agent({ connections: 1 });
   onTestFinished(() => dispatcher.destroy());
   const pooled = ((url: string, init: object) => fetch(url, { ...init, dispatcher })) as never;

@@ -63,7 +63,7 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
   expect(performance.now() - begunMs).toBeLessThan(15_000);
 });
 
-test("the pulse leaves it too: the worker keeps its step while it lives, and loses it soon after a crash", async () => {
+test("the worker heartbeat leaves it too: the worker keeps its step while it lives, and loses it soon after a crash", async () => {
   const { endpoints, cut, elsewhere } = await around("follower");
   const job = workflow<string, string>("job", { version: 1 }, (p) => p.step("work", () => "second worker"));
   const started = await elsewhere.start(job, "wait");

@@ -104,7 +104,7 @@ test("a node that wakes up does not receive or send for a client that was told e
   expect(channels.map(({ Values }) => Values)).toEqual([1, 0]);
 });
 
-test("a node that wakes up does not take an old pulse for a sign of life", async () => {
+test("a node that wakes up does not take an old worker heartbeat for a sign of life", async () => {
   const { frozen, there, elsewhere } = await followers();
   const client = createClient(elsewhere);
   await client.putState("held", {});

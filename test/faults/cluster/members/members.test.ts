@@ -126,7 +126,7 @@ it("creates, meetings and polls work through every node, and the replicas agree"
   expect(new Set(await hashes()).size).toBe(1);
 });
 
-it("a leader that is cut off costs those behind it an answer, and nobody a value", async () => {
+it("a leader that is cut off costs those behind it a response, and nobody a value", async () => {
   await begun();
   const leader = await leaderNow();
   const ends = new Map<string, Promise<string>>();
@@ -197,7 +197,7 @@ it("I18 a directory that was in use is not begun anew without its identity", asy
   await expect(open("n1")).rejects.toThrow("has a log, but its identity.json is missing");
 });
 
-it("without a quorum everything is answered in bounded time", async () => {
+it("without a quorum everything is served in bounded time", async () => {
   await begun();
   await Promise.all([nodeAt(1).close(), nodeAt(2).close()]);
   const startedMs = performance.now();

@@ -139,7 +139,7 @@ test("a call fails that would wait for its caller", async () => {
   });
 });
 
-test("a call that nobody awaits may go to its caller, and so may its answer", async () => {
+test("a call that nobody awaits may go to its caller, and so may its response", async () => {
   type Hear = (o: ObjectContext<string[]>, what: string) => Promise<string[]>;
   const hear: Hear = async (o, what) => {
     o.state.push(what);

@@ -40,7 +40,7 @@ const failures: string[] = [];
 /** Requests by what they do. */
 const counts: Record<string, number> = {};
 
-/** Sends one request after the other until the end. Every answer must be one that the service gives when nothing is wrong. */
+/** Sends one request after the other until the end. Every response must be one that the service gives when nothing is wrong. */
 async function client(
   url: string,
   what: string,

@@ -62,7 +62,7 @@ test("the ID of a promise of an earlier run is accepted, if nobody has repaired 
 });
 
 describe("a fork", () => {
-  test("from behind the step that has handed out a promise names its own ID of it", async () => {
+  test("from behind the step that has delivered a promise names its own ID of it", async () => {
     await begin(approving);
     const options = { from: "note", id: "2" };
     const own = String(mailed[0]).replace(id, "main/2");
@@ -75,7 +75,7 @@ describe("a fork", () => {
     expect(await outputOf("main/2")).toBe("yes");
   });
 
-  test("over HTTP has that warning in its answer", async () => {
+  test("over HTTP has that warning in its response", async () => {
     await begin(approving);
     const body = JSON.stringify({ ID: "2", From: "note" });
     const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };

@@ -1,4 +1,4 @@
-/** The rewinds that could repeat or wrongly undo work. Each is refused, names a way out, and gives way to `force`. */
+/** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
 import { once } from "node:events";
 import { describe, expect, test } from "vitest";
 import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
@@ -23,7 +23,7 @@ describe("a run that has compensated", () => {
     ["retry", (from) => client.retry(id, { from })],
     ["reset", (from) => client.reset(id, from)],
     ["fork", (from) => client.fork(id, { from })],
-  ])("keeps no undone result in a %s", async ([, call]) => {
+  ])("keeps no compensated result in a %s", async ([, call]) => {
     await begin(ordering(refund));
     await expect(call("pack")).rejects.toThrow(/has compensated.*"start".*"force"/);
     await repair(() => call("charge"));
@@ -106,7 +106,7 @@ test("a step does not get the idempotency key that a catch has used at its place
   expect([...keys.values()]).toEqual(["sorry", "shipped"]);
 });
 
-test("a fork undoes only its own work", async () => {
+test("a fork compensates only its own work", async () => {
   await begin(async (p) => {
     await ordering(refund, (p) => effect(p, "label"))(p);
     p.defer(() => effect(p, "void label"));

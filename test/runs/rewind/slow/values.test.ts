@@ -111,7 +111,7 @@ test("a value does not return if its sender is dropped too", async () => {
   expect(await outputOf()).toEqual(["own", "from the child", "none"]);
 });
 
-test("a request that the run has accepted returns, and its caller keeps the first answer", async () => {
+test("a request that the run has accepted returns, and its caller keeps the first response", async () => {
   const requests = { bid: { input: typed<number>(), output: typed<number>() } };
   const auction = workflow("auction", { version: 1, requests }, async (p) => {
     const round = await p.step("open", () => did.push("open"));

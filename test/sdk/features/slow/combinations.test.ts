@@ -60,7 +60,7 @@ test.for(["fails too", "is aborted"])("a retry continues a second loop whose ste
   expect(ran.sort()).toEqual(["a2", "b2"]);
 });
 
-test("a retry continues a loop in a thread of the iteration that failed", async () => {
+test("a retry continues a loop in a branch of the iteration that failed", async () => {
   const count: Code = (p) =>
     p.loop(0, async (n, p) => {
       await p.step("count", () => ran.push(`b${n}`));
@@ -98,7 +98,7 @@ test("a message that was sent while a step failed is not sent again", async () =
   expect((await cluster.client.getChannel("other/1/~in/news")).Values).toBe(1);
 });
 
-test.for(["loses a select", "is stopped by a failure"])("a thread that %s leaves its message", async (how) => {
+test.for(["loses a select", "is stopped by a failure"])("a branch that %s leaves its message", async (how) => {
   const main = workflow("test", { version: 1 }, async (p) => {
     const thread = p.go((p) => p.inbox("in"));
     if (how === "loses a select") await p.select({ thread, late: p.after("1s") });
@@ -115,7 +115,7 @@ test.for(["loses a select", "is stopped by a failure"])("a thread that %s leaves
   expect(await result().catch(retried)).toEqual([1, 2]);
 });
 
-test("a message that a failed process refused counts once after the retry", async () => {
+test("a message that a failed run refused counts once after the retry", async () => {
   await fail(async (p) => (await p.step("pay", bank), [await p.inbox("in"), await p.inbox("in")]));
   const tell = (n: number) => cluster.client.tell("test/1", "in", n, { requestId: `mail ${n}` });
   await expect(tell(1)).rejects.toMatchObject({ code: "ended" });
@@ -148,7 +148,7 @@ test("a bug after a step loses nothing that the step has published", async () =>
   expect(await listOf(cluster.client.subscribe("test/1", "words"))).toMatchObject([{ value: "a" }, { value: "b" }]);
 });
 
-test.for([1, 2, 3, 4, 5, 6])("a client that dies after write %i of a retry leaves a whole process", async (last) => {
+test.for([1, 2, 3, 4, 5, 6])("a client that dies after write %i of a retry leaves a whole run", async (last) => {
   await fail((p) => p.step("pay", bank));
   let writes = 0;
   const dying = cluster.newClient({
@@ -167,7 +167,7 @@ test.for<[string, Code]>([
   ["scope", (p) => p.scope(stray)],
   ["thread", (p) => p.go(stray)],
   ["loop", (p) => p.loop(0, async (_, p) => p.done(await stray(p)))],
-])("an error of a thread in a %s of a handler fails the message, not the object", async ([, pay]) => {
+])("an error of a branch in a %s of a handler fails the message, not the object", async ([, pay]) => {
   const account = object("account", { version: 1 }, { initial: () => 0, handlers: { pay, read: (o) => o.state } });
   quietWorker({ workflows: account.workflows });
   await expect(result((await cluster.client.start(account.of("a").pay)).id)).rejects.toThrow("the bank is down");
@@ -248,7 +248,7 @@ test.for([undefined, "pay"])("a retry with new code migrates input and carry onc
   expect(ran).toEqual(["500+500", "1000+500"]);
 });
 
-test("flows with the same ID stay in their namespaces, also while they are undone", async () => {
+test("flows with the same ID stay in their namespaces, also while they are compensated", async () => {
   const [book, cancel, pay] = ["book", "cancel", "pay"].map((name) => activity<StepInput, string>("travel", name));
   const booked = step("book", { endpoint: book!, compensate: cancel! });
   const trip = flow("trip", [booked, step("pay", { endpoint: pay!, requires: [booked] })]);

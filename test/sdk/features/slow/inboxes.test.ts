@@ -1,4 +1,4 @@
-/** Messages to a process, and waits for its variables. */
+/** Messages to a run, and waits for its variables. */
 import { expect, test } from "vitest";
 import { channel, encrypted, workflow, type StandardSchema } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
@@ -41,7 +41,7 @@ test("W43 the sender learns what is wrong, and a new run finds no old messages",
   expect(await cluster.complete(client.result("poll/1"))).toEqual([5, 0]);
 });
 
-test("a wait for variables ends with its time, or with the process", async () => {
+test("a wait for variables ends with its time, or with the run", async () => {
   const { client } = cluster;
   quietWorker({ workflows: [poll] });
   const { id } = await client.start(poll);
@@ -104,7 +104,7 @@ test("more senders than a channel has owners signal a run before its start", asy
   expect(await cluster.complete(client.result(await client.start(poll, null, { id: "1" })))).toEqual([1, 1]);
 });
 
-test("an inbox that was never read goes with its process, and a request ID counts for one inbox", async () => {
+test("an inbox that was never read goes with its run, and a request ID counts for one inbox", async () => {
   const { client } = cluster;
   const ids = [(await client.start(poll)).id, (await client.start(poll)).id];
   for (const id of ids) {

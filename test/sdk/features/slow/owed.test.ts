@@ -125,7 +125,7 @@ test.for<[string, Code, string]>([
   expect(await end()).toBe("ship is down; undoing it: refund is down");
   down.clear();
   expect([await retried(), await end(), keys.get("refund")?.size]).toEqual([again, "ship is down", 1]);
-  // Only now is its work undone, so that it can begin again.
+  // Only now is its work compensated, so that it can begin again.
   expect([await retried("main/1", { from: "start" }), keys.get("charge")?.size]).toEqual(["charge ship", 2]);
   expect(await idsOf("completed")).toContain("main/1");
 });

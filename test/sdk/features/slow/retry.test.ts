@@ -129,7 +129,7 @@ test("from a step on, all runs again with new keys", async () => {
   expect(new Set(keys).size).toBe(7);
 });
 
-test("after an undo it begins at the first step with new keys, and keeps what it had received", async () => {
+test("after a compensation it begins at the first step with new keys, and keeps what it had received", async () => {
   void cluster.client.send("paid", 1, { wait: "1m" });
   await fail(async (p) => {
     await p.recv("paid");
@@ -206,7 +206,7 @@ test.each([
   { order: ["send", "fail"], options: {}, sent: ["second"] },
   { order: ["fail", "send"], options: {}, sent: ["second"] },
   { order: ["fail", "send"], options: { from: "begin" }, sent: ["first", "second"] },
-])("another thread sends in the hand-out of the failure: $order, $options", async ({ order, options, sent }) => {
+])("another thread sends in the delivery of the failure: $order, $options", async ({ order, options, sent }) => {
   const { client } = cluster;
   const main = workflow("main", { version: 1 }, async (p) => {
     await step(p, "begin");

@@ -24,7 +24,7 @@ test("a reader gets a value while the step runs", async () => {
   expect((await reader.next()).done).toBe(true);
 });
 
-test("readers begin anywhere, before and after the end, and the stream goes with the process", async () => {
+test("readers begin anywhere, before and after the end, and the stream goes with the run", async () => {
   const codec = encrypted(new Uint8Array(16));
   const client = cluster.newClient({ codec });
   const numbers = Array.from({ length: 350 }, (_, n) => n);

@@ -213,7 +213,7 @@ describe("a workflow", () => {
     });
   });
 
-  test("keeps the place of a thread that outlives its item", async () => {
+  test("keeps the place of a branch that outlives its item", async () => {
     const hold = (p: ProcessContext) => p.take("db").then(() => p.sleep("1h"));
     await run((p) => p.map([1, 2], (n, p) => (n === 1 ? (p.go(hold), p.sleep("1s")) : p.sleep("1h"))));
     await cluster.advance("1m");
@@ -318,7 +318,7 @@ describe("a workflow", () => {
       expect(await resultOf("job/2")).toBe(true);
     });
 
-    test("waits for a place that a thread has returned", async () => {
+    test("waits for a place that a branch has returned", async () => {
       await fork(
         (p, rest) => p.go((p) => p.take("db")).then(() => rest(p)),
         (p) => note(p, "step"),

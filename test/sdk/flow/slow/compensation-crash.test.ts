@@ -5,7 +5,7 @@ import type { Json, StepInput } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
-test("whoever dies meanwhile: what has taken effect is undone", async () => {
+test("whoever dies meanwhile: what has taken effect is compensated", async () => {
   const charge = activity<StepInput, Json>("bank", "charge");
   const other = activity<StepInput, Json>("bank", "other");
   const effects = new Set<string>();

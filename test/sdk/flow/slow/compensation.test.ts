@@ -1,5 +1,5 @@
 /**
- * A flow that fails or is aborted undoes every step that has begun, and always ends.
+ * A flow that fails or is aborted compensates every step that has begun, and always ends.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { activity, Failure, flow, implement, workflow, step } from "../../../../sdk/sdk.js";
@@ -33,7 +33,7 @@ function post(path: string, attempts = 1) {
   return step(path, { endpoint: { uri, retry: { attempts } }, compensate: "https://shop.example/undo" });
 }
 
-describe("a step that has failed is undone", () => {
+describe("a step that has failed is compensated", () => {
   test.each([
     ["its answer was lost", () => new TypeError("socket hang up"), "unknown"],
     ["the server broke", () => new Response("oops", { status: 500 }), "unknown"],
@@ -87,7 +87,7 @@ describe("a step that has failed is undone", () => {
 });
 
 describe("a flow ends", () => {
-  test("after what a cancelled step still does, so that nothing before it is undone too early", async () => {
+  test("after what a cancelled step still does, so that nothing before it is compensated too early", async () => {
     const child = workflow<StepInput>("child", { version: 1 }, async (p) => {
       p.defer(async () => {
         await p.sleep("10s");
@@ -102,7 +102,7 @@ describe("a flow ends", () => {
     expect(shop.log).toEqual(["a", "c", "child has cleaned up", 'undo a: "a done"']);
   });
 
-  test("when it is aborted, also if the process of a step is paused", async () => {
+  test("when it is aborted, also if the run of a step is paused", async () => {
     const broken = workflow<StepInput, never>("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
     shop.serve({ workflows: [broken] });
     const b = step("b", { endpoint: broken, compensate: "work.undo", requires: ["a"] });
@@ -117,7 +117,7 @@ describe("a flow ends", () => {
   test.each([
     ["a long integer", '{"id": 1234567890123456789}'],
     ["too many levels", "[".repeat(70) + "]".repeat(70)],
-  ])("if a step cannot be given the answer before it: %s", async (_, answer) => {
+  ])("if a step cannot be given the response before it: %s", async (_, answer) => {
     shop.serve(service(() => new Response(answer)));
     const steps = [post("book"), done("pack", { requires: ["book"] })];
     const id = await shop.all.execute(flow("f", steps));
@@ -149,7 +149,7 @@ describe("a flow ends", () => {
   });
 });
 
-describe("large answers", () => {
+describe("large responses", () => {
   const size = 900_000;
   /** Of the size of each state. */
   const warn = () => undefined;
@@ -196,7 +196,7 @@ describe("large answers", () => {
 });
 
 describe("a suspended flow", () => {
-  test("undoes nothing until it is resumed or aborted", async () => {
+  test("compensates nothing until it is resumed or aborted", async () => {
     shop.serve();
     const id = await shop.all.execute(flow("f", [done("a"), byHand("b", { requires: ["a"] })]));
     await shop.cluster.untilQuiescent();

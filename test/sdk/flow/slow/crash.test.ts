@@ -1,5 +1,5 @@
 /**
- * The workers of a flow die at every put-back: it is done and undone as if they had not, once to whoever deduplicates.
+ * The workers of a flow die at every commit: it is done and compensated as if they had not, once to whoever deduplicates.
  */
 import { expect, test } from "vitest";
 import { activity, Failure, flow, flowWorkflows, flows, implement, step } from "../../../../sdk/sdk.js";
@@ -12,7 +12,7 @@ const saga = flow("saga", [
   step("a", { endpoint: book, compensate: cancel }),
   step("b", { endpoint: book, requires: ["a"] }),
 ]);
-/** Put-backs until the flow has ended; the test says if there are more. */
+/** Commits until the flow has ended; the test says if there are more. */
 const requestsMax = 60;
 
 /** What was done, by key: the second time changes nothing. */

@@ -1,5 +1,5 @@
 /**
- * Flows that run: what follows what, what is undone, what is changed on the way.
+ * Flows that run: what follows what, what is compensated, what is changed on the way.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { flow } from "../../../../sdk/sdk.js";
@@ -35,7 +35,7 @@ describe("F1 a saga", () => {
     });
   });
 
-  test("is undone in reverse when a step fails, with what each step had answered", async () => {
+  test("is compensated in reverse when a step fails, with what each step had answered", async () => {
     const line = flow("line", [done("a"), done("b", { requires: ["a"] }), done("c", { requires: ["b"] })]);
     const id = await shop.all.execute(line, { bad: "c" });
     expect(await failureOf(shop.all.result(id))).toMatchObject({
@@ -61,7 +61,7 @@ describe("F1 a saga", () => {
     expect(shop.open.get("b")?.input.failed).toEqual({ step: "a", error });
   });
 
-  test("stops what runs beside a step that fails, and undoes it: it may have had its effect", async () => {
+  test("stops what runs beside a step that fails, and compensates it: it may have had its effect", async () => {
     const both = flow("both", [byHand("slow"), done("bad"), done("never", { requires: ["slow"] })]);
     const id = await shop.all.execute(both, { bad: "bad" });
     expect(await failureOf(shop.all.result(id))).toMatchObject({ code: "step_failed" });
@@ -72,7 +72,7 @@ describe("F1 a saga", () => {
     });
   });
 
-  test("says what could not be undone, and undoes the rest", async () => {
+  test("says what could not be compensated, and compensates the rest", async () => {
     const stuck = done("b", { requires: ["a"], compensate: "work.nobody" });
     const id = await shop.all.execute(flow("stuck", [done("a"), stuck, done("c", { requires: ["b"] })]), { bad: "c" });
     const { message } = await shop.cluster.complete(failureOf(shop.all.result(id)));
@@ -119,7 +119,7 @@ describe("F8 a flow that runs", () => {
     expect(await shop.bodies(id)).toEqual({ b: "b done" });
   });
 
-  test("is aborted: what runs is stopped, what was done is undone", async () => {
+  test("is aborted: what runs is stopped, what was done is compensated", async () => {
     const id = await shop.all.execute(two, null);
     await shop.end("a");
     expect(await shop.all.abort(id, "too expensive")).toBe(true);

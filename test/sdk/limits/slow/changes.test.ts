@@ -109,7 +109,7 @@ test("workers of 0.2.0 and of today keep one limit together", async () => {
   }
 });
 
-test("limits hold without endpoints, where every change is the answer to a call", async () => {
+test("limits hold without endpoints, where every change is the response to a call", async () => {
   const job = process(
     "job",
     { version: 1, concurrency: 2, rate: "1/10s" },

@@ -518,7 +518,7 @@ describe("a run with a large value that has drawn after a reset", () => {
   });
 });
 
-test("a map, a request and its answer are stored so, and a replay reads them", async () => {
+test("a map, a request and its response are stored so, and a replay reads them", async () => {
   const requests = { size: { input: typed<string>(), output: typed<number>() } };
   const job = workflow("job", { version: 1, requests, keep: "result" }, async (p) => {
     const asked = await p.request("size");

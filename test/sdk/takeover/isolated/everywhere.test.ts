@@ -1,4 +1,4 @@
-/** A worker of one release runs a workflow up to each of its put-backs, and a worker of the other one ends it. */
+/** A worker of one release runs a workflow up to each of its commits, and a worker of the other one ends it. */
 import { describe, test } from "vitest";
 import { exits, play, type Exit } from "../relay.js";
 import { stories } from "../stories.js";

@@ -1,4 +1,4 @@
-/** Workers of a release and of today take turns, with one put-back each. everywhere.test.ts has more ways. */
+/** Workers of a release and of today take turns, with one commit each. everywhere.test.ts has more ways. */
 import { describe, test } from "vitest";
 import { play } from "../relay.js";
 import { stories } from "../stories.js";

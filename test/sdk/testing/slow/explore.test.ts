@@ -27,7 +27,7 @@ async function buy({ client }: TestCluster): Promise<string> {
   return client.result(started);
 }
 
-test("code that bears everything is let pass, after a death before and behind each put-back", async () => {
+test("code that bears everything is let pass, after a death before and behind each commit", async () => {
   let keys = new Set<string>();
   const { runs, putBacks: commits } = await explore(
     shop((key) => keys.add(key)),
@@ -106,7 +106,7 @@ let outside = { count: 0, keys: new Set<string>() };
 interface Planted {
   readonly bug: string;
   readonly run: (p: ProcessContext) => Promise<unknown>;
-  /** What must be there in the end, given the result of the process, or the code of its error. */
+  /** What must be there in the end, given the result of the run, or the code of its error. */
   readonly isRight: (result: unknown) => boolean;
   readonly options?: Partial<ExploreOptions>;
   readonly finds: RegExp;

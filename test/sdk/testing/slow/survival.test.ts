@@ -1,5 +1,5 @@
 /**
- * The layers over processes, explored: whatever happens to their workers, the right thing comes out, and once.
+ * The layers over runs, explored: whatever happens to their workers, the right thing comes out, and once.
  */
 import { expect, test } from "vitest";
 import {
@@ -84,7 +84,7 @@ test("an activity ends by its token, its loser is cancelled", async () => {
   });
 });
 
-test("threads, channels of their own, children and cancellation", async () => {
+test("branches, channels of their own, children and cancellation", async () => {
   const child = workflow("child", { version: 1 }, async (p, n: number) => {
     await p.sleep("1s");
     return n * 2;

@@ -1,5 +1,5 @@
 /**
- * A worker forgets the steps of iterations that are over, also while it holds the process all the time.
+ * A worker forgets the steps of iterations that are over, also while it holds the run all the time.
  */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

@@ -1,5 +1,5 @@
 /**
- * Activities: what is done elsewhere for a process, with heartbeats, limits and ends that come from outside.
+ * Activities: what is done elsewhere for a run, with heartbeats, limits and ends that come from outside.
  */
 import { beforeEach, describe, expect, expectTypeOf, test } from "vitest";
 import type { ProcessRef } from "../../../../sdk/client.js";
@@ -56,7 +56,7 @@ describe("an activity", () => {
     expect(await result()).toMatchObject({ code: "unknown_activity", message: "queue math has no activity subtract" });
   });
 
-  describe("W1 of a queue that is named like a process", () => {
+  describe("W1 of a queue that is named like a run", () => {
     const pay = activity<{ amount: number }, string>("expense", "pay");
     const expense = workflow("expense", { version: 1, migrate: () => ({}) }, async (p, amount: number) =>
       p.call(pay, { amount }),
@@ -72,7 +72,7 @@ describe("an activity", () => {
     test.each([
       ["two workers", [{ workflows: [expense] }, { activities }]],
       ["one worker", [{ workflows: [expense], activities }]],
-    ])("is not taken for that process, with %s", async (_, workers) => {
+    ])("is not taken for that run, with %s", async (_, workers) => {
       for (const options of workers) cluster.worker({ ...options, warn: () => undefined });
       const started = await Promise.all(Array.from({ length: 10 }, () => cluster.client.start(expense, 30)));
       await cluster.advance("1m");

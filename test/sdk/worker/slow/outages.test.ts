@@ -90,7 +90,7 @@ describe("a worker stops", () => {
     expect(isStopped).toBe(true);
   });
 
-  test("W12 at once while its processes wait, and the next worker has them", async () => {
+  test("W12 at once while its runs wait, and the next worker has them", async () => {
     const waits = workflow("waits", { version: 1 }, (p) => p.recv("word"));
     const first = cluster.worker({ workflows: [waits] });
     const started = await cluster.client.start(waits, null);
@@ -114,11 +114,11 @@ describe("a program that is blocked for 20 seconds, beside another worker,", () 
     return runs;
   }
 
-  test("by a step, keeps its process", async () => {
+  test("by a step, keeps its run", async () => {
     expect(await runsOf((p, block) => p.step("compute", block))).toBe(1);
   });
 
-  test("by the code of a process, loses it once at most", async () => {
+  test("by the code of a run, loses it once at most", async () => {
     expect(await runsOf((_, block) => Promise.resolve(block()))).toBeLessThanOrEqual(2);
   });
 });
@@ -159,7 +159,7 @@ describe("W32 a lock that has run out while the program was blocked", () => {
   });
 });
 
-test("a step that follows a refused put-back keeps its process", async () => {
+test("a step that follows a refused commit keeps its run", async () => {
   await cluster.client.makeChannel("taken", 1);
   const steps: ((value: string) => void)[] = [];
   const refused = workflow("refused", { version: 1 }, async (p) => {

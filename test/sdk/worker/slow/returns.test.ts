@@ -1,5 +1,5 @@
 /**
- * Errors that may pass: the process is given back, with pauses that grow, and goes on by itself.
+ * Errors that may pass: the run is released, with pauses that grow, and goes on by itself.
  */
 import { beforeEach, describe, expect, test } from "vitest";
 import { encrypted, workflow, type Codec } from "../../../../sdk/sdk.js";
@@ -29,7 +29,7 @@ function countDeliveries(): number[] {
 describe("a codec", () => {
   const key = (fill: number) => encrypted(new Uint8Array(32).fill(fill));
 
-  test("W29 whose key service does not answer for an hour", async () => {
+  test("W29 whose key service does not respond for an hour", async () => {
     let isOut = true;
     const own = key(1);
     const codec: Codec = {
@@ -82,7 +82,7 @@ describe("a codec", () => {
   });
 });
 
-test("W31 old and new workers side by side: a process comes to one that knows it without delay", async () => {
+test("W31 old and new workers side by side: a run comes to one that knows it without delay", async () => {
   const wake = workflow("wake", { version: 1 }, async (p) => {
     for (let n = 0; n < 10; n++) await p.sleep("1500ms");
     return p.now() - p.info.startedAt;
@@ -92,7 +92,7 @@ test("W31 old and new workers side by side: a process comes to one that knows it
   expect(await cluster.complete(cluster.client.result(await cluster.client.start(wake, null)))).toBe(15_000);
 });
 
-test("two workers that get each other's processes again and again delay none for long", async () => {
+test("two workers that get each other's runs again and again delay none for long", async () => {
   const versions = [1, 2].map((version) =>
     workflow("cross", { version }, async (p) => {
       for (let n = 0; n < 3; n++) await p.sleep("2s");
@@ -105,7 +105,7 @@ test("two workers that get each other's processes again and again delay none for
   expect(States.filter(({ Status }) => Status === "done")).toHaveLength(40);
 });
 
-test("W23 a reason with emoji pauses the process, however it is cut", async () => {
+test("W23 a reason with emoji pauses the run, however it is cut", async () => {
   const mail = (name: string) =>
     workflow("mail", { version: 1 }, async (p) => (await p.step(name, () => 1), await p.recv(`go-${p.info.key}`)));
   const before = cluster.worker({ workflows: [mail(`newsletter ${"🎉".repeat(600)}`)], warn });
@@ -119,7 +119,7 @@ test("W23 a reason with emoji pauses the process, however it is cut", async () =
   expect(States.map(({ Status }) => Status)).toEqual(["paused", "paused"]);
 });
 
-test("W23 a process that cannot be paused now is paused later, and not handed out all the time", async () => {
+test("W23 a run that cannot be paused now is paused later, and not delivered all the time", async () => {
   const deliveries = countDeliveries();
   const count = cluster.onRequest;
   let isRefused = true;

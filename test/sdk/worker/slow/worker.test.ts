@@ -27,7 +27,7 @@ async function replace(before: ReturnType<typeof make>, after: ReturnType<typeof
 }
 
 describe("code that does not fit its journal", () => {
-  test("pauses the process, and both sides are named with the line", async () => {
+  test("pauses the run, and both sides are named with the line", async () => {
     const { state } = await replace(
       make(async (p) => {
         await p.step("charge", () => 1);
@@ -56,7 +56,7 @@ describe("code that does not fit its journal", () => {
     expect([state.Status, state.PausedReason ?? state.LastError]).toEqual(["paused", expect.stringContaining("time")]);
   });
 
-  test("goes on when the code is mended and the process resumed", async () => {
+  test("goes on when the code is mended and the run resumed", async () => {
     const right = make(async (p) => {
       await p.sleep("2s");
       return p.recv("word");
@@ -74,7 +74,7 @@ describe("code that does not fit its journal", () => {
   });
 });
 
-describe("P11 process code that breaks the rules", () => {
+describe("P11 run code that breaks the rules", () => {
   test.each<[string, (p: ProcessContext) => Promise<unknown>, string]>([
     ["awaits what is not p's", () => new Promise(() => undefined), "wrap it in p.step"],
     ["ends with what is no JSON", () => Promise.resolve(1n), "no JSON"],
@@ -108,7 +108,7 @@ describe("versions", () => {
   const v1 = make(async (p) => (await p.sleep("1h"), "old"), 1);
   const v2 = make(async (p) => (await p.sleep("2h"), "new"), 2);
 
-  test("P19 a process stays with its own", async () => {
+  test("P19 a run stays with its own", async () => {
     cluster.worker({ workflows: [v1, v2] });
     const [first, second] = [await cluster.client.start(v1, null), await cluster.client.start(v2, null)];
     await cluster.advance("2h");
@@ -157,7 +157,7 @@ describe("codecs", () => {
     return p.step("echo", () => `${secret}!`);
   });
 
-  test("nobody else reads what a process was given, did and returned; a key may be replaced", async () => {
+  test("nobody else reads what a run was given, did and returned; a key may be replaced", async () => {
     const old = encrypted(key(1), "old");
     const client = cluster.newClient({ codec: old });
     const started = await client.start(echo, "the secret");
@@ -202,7 +202,7 @@ describe("its end", () => {
     expect((await cluster.client.getState(later.id)).Status).toBe("pending");
   });
 
-  test("what takes longer than its grace is given back at once", async () => {
+  test("what takes longer than its grace is released at once", async () => {
     const signals: AbortSignal[] = [];
     const slow = make((p) =>
       p.step(
@@ -249,7 +249,7 @@ function countLooks(): { count: number } {
   return looks;
 }
 
-test("a process of quick steps asks for nothing but to be stored", async () => {
+test("a run of quick steps asks for nothing but to be stored", async () => {
   const looks = countLooks();
   const quick = make(async (p) => {
     for (let n = 0; n < 50; n++) await p.step("quick", () => pass(100));

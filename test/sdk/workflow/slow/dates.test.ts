@@ -28,7 +28,7 @@ const input = { at, text, list: [text, at], "名/.": { 0: at }, ["__proto__"]: {
 test.each<[string, unknown]>([
   ["alone", at],
   ["beside texts that look the same", input],
-])("W14 a Date in an input stays one, %s: for processes, activities, objects and schedules", async (_, given) => {
+])("W14 a Date in an input stays one, %s: for runs, activities, objects and schedules", async (_, given) => {
   const seen: [string, unknown][] = [];
   const see = (place: string, value: unknown) => void seen.push([place, value]);
   const child = process("child", { version: 1 }, async (p, value: unknown) => {

@@ -1,5 +1,5 @@
 /**
- * A process that goes on for years stays small: what is stored of it does not depend on how long it has run.
+ * A run that goes on for years stays small: what is stored of it does not depend on how long it has run.
  * `LOOP_ITERATIONS` sets the length of the run, a multiple of 100.
  */
 import { env } from "node:process";
@@ -50,6 +50,6 @@ test(`${iterations} iterations of a loop, and Data stays below 4 KB at every put
   expect(new Set(receipts).size).toBe(10);
   expect(commits).toBeGreaterThan(iterations);
   expect(largest).toBeLessThan(dataBytesMax);
-  // A worker that holds on to the process for a moment does not look at it all day long.
+  // A worker that holds on to the run for a moment does not look at it all day long.
   expect(moves).toBeLessThan((10 * iterations) / perDay);
 });

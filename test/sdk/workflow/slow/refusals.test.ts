@@ -21,7 +21,7 @@ const wrong: [string, unknown, RegExp][] = [
 ];
 
 describe("W30 W33 in a variable", () => {
-  test.each(wrong)("%s pauses the process with name and line, and no step runs again", async (_, value, message) => {
+  test.each(wrong)("%s pauses the run with name and line, and no step runs again", async (_, value, message) => {
     let [charges, shown] = [0, value];
     const { id, result } = await start(async (p) => {
       await p.step("charge", () => ++charges);
@@ -82,7 +82,7 @@ test("W33 details keep large integers as text, and a Map or a Set as a list", as
   expect((await failureOf(cluster.complete(result()))).details).toEqual(kept);
 });
 
-test.each(["input", "carry"])("W33 a migration that gives a Map as the %s pauses the process", async (part) => {
+test.each(["input", "carry"])("W33 a migration that gives a Map as the %s pauses the run", async (part) => {
   const run = (p: ProcessContext) => p.loop(0, (_, p) => p.recv<number>("in"));
   const first = workflow("cart", { version: 1 }, run);
   const worker = quietWorker({ workflows: [first] });
@@ -134,14 +134,14 @@ describe("W30 more values than the service takes", () => {
     ["the carry of loop 1", (p) => p.loop(many, (_, p) => p.recv<number[]>("in"))],
     ["what 1 sends", (p) => p.send("out", many)],
     ["its result", () => Promise.resolve([many, many])],
-  ])("pause the process until the code or the limit is changed: %s", async (part, run) => {
+  ])("pause the run until the code or the limit is changed: %s", async (part, run) => {
     const { id } = await start(run, quiet);
     await cluster.untilQuiescent();
     expect((await cluster.client.getState(id)).PausedReason).toMatch(new RegExp(`: ${part} has \\d+ values`));
   });
 });
 
-test("a step that runs while the service refuses a put-back does not begin again", async () => {
+test("a step that runs while the service refuses a commit does not begin again", async () => {
   const ends: (() => void)[] = [];
   let isRefused = false;
   await cluster.client.closeChannel("shut");

@@ -1,5 +1,5 @@
 /**
- * Parts of a process with a time limit, and parts that a cancellation does not interrupt; deadlines and limits.
+ * Parts of a run with a time limit, and parts that a cancellation does not interrupt; deadlines and limits.
  */
 import { describe, expect, test } from "vitest";
 import { workflow, type Failure, type ProcessContext } from "../../../../sdk/sdk.js";
@@ -31,7 +31,7 @@ async function cancelled(run: (p: ProcessContext) => Promise<unknown>) {
 }
 
 describe("a scope", () => {
-  test("with a time limit: its waits throw, its loops and threads stop, and it can clean up", async () => {
+  test("with a time limit: its waits throw, its loops and branches stop, and it can clean up", async () => {
     const ends = await cancelled(async (p) => {
       const part = p.scope(
         async (p) => {

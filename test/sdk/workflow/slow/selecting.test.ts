@@ -1,5 +1,5 @@
 /**
- * Steps and threads as cases of a select: the first event wins, the others are aborted, and no message is lost.
+ * Steps and branches as cases of a select: the first event wins, the others are aborted, and no message is lost.
  */
 import { expect, test } from "vitest";
 import { Failure, workflow } from "../../../../sdk/sdk.js";
@@ -8,7 +8,7 @@ import { cluster, start, until, useTestCluster } from "../../cluster-fixture.js"
 
 useTestCluster();
 
-test("a step that loses is aborted, and the process does not wait for it", async () => {
+test("a step that loses is aborted, and the run does not wait for it", async () => {
   let signal: AbortSignal | undefined;
   const { result } = await start(
     async (p) => {
@@ -23,7 +23,7 @@ test("a step that loses is aborted, and the process does not wait for it", async
   expect(await result()).toEqual(["stop", true]);
 });
 
-test("a thread that loses stops at its wait, with its threads, loops and steps", async () => {
+test("a branch that loses stops at its wait, with its branches, loops and steps", async () => {
   const charged = new Set<string>();
   const race = workflow("race", { version: 1 }, async (p) => {
     const slow = p.go(async (p) => {
@@ -51,7 +51,7 @@ test("a thread that loses stops at its wait, with its threads, loops and steps",
   expect([...charged]).toEqual([]);
 });
 
-test("a thread that ends, and a message, both while no worker is there: the message wins", async () => {
+test("a branch that ends, and a message, both while no worker is there: the message wins", async () => {
   const race = workflow("race", { version: 1 }, async (p) => {
     const first = await p.select({ thread: p.go((p) => p.sleep("1s")), message: p.recv("message") });
     await p.sleep("1s");

@@ -4,11 +4,11 @@ import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
-/** What happened outside of the processes, in order. A worker that dies can repeat the last step. */
+/** What happened outside of the runs, in order. A worker that dies can repeat the last step. */
 let log: string[] = [];
 const note = (p: ProcessContext, what: string) => p.step(what, () => void (log.at(-1) !== what && log.push(what)));
 
-/** Explores a process that undoes something in the end, and returns what happened outside in each run. */
+/** Explores a run that compensates something in the end, and returns what happened outside in each run. */
 async function explored(run: (p: ProcessContext) => Promise<unknown>, code: string, cancelled?: string) {
   const logs = new Set<string>();
   const definition = workflow<null, unknown>("order", { version: 1 }, (p) => {
@@ -36,7 +36,7 @@ async function explored(run: (p: ProcessContext) => Promise<unknown>, code: stri
   return [...logs];
 }
 
-test("a process that fails stops its threads at their waits, and awaits the step that it aborts", async () => {
+test("a run that fails stops its branches at their waits, and awaits the step that it aborts", async () => {
   const logs = await explored(async (p) => {
     void p.go(async (p) => {
       await p.sleep("1m");
@@ -60,7 +60,7 @@ test("a process that fails stops its threads at their waits, and awaits the step
   expect(logs.filter((one) => /charge|ship/.test(one) || !one.endsWith("undo, undone"))).toEqual([]);
 });
 
-test("threads clean up after a cancellation before anything is undone", async () => {
+test("branches clean up after a cancellation before anything is compensated", async () => {
   const logs = await explored(
     async (p) => {
       void p.go(async (p) => {
