@@ -8,7 +8,7 @@ import { readAs } from "../../runs/format/format.js";
 import { labelOfCase, parseLabel, type CaseShape } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { JournalEntry } from "../../runs/format/run.js";
-import { excludeOlderWorkers } from "./earlier.js";
+import { excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
 import type { Run } from "./run.js";
 import { moveOf } from "./since.js";
@@ -18,10 +18,10 @@ const toleranceMs = 5000;
 
 /** Whether `cases` are those that the run has recorded for the select `op`, and more. Only a new version may begin with that. */
 export function addsCases(run: Run, op: string, cases: readonly CaseBody[]): boolean {
-  if (!run.addsCases && moveOf(run) === undefined) return false;
+  if (!run.durable.addsCases && moveOf(run) === undefined) return false;
   const entry = run.journal.get(op);
   const fits = entry ? firedHeir(entry, cases) !== undefined : openHeirs(run, op, cases) !== undefined;
-  run.addsCases ||= fits;
+  run.durable.addsCases ||= fits;
   if (fits && entry) excludeOlderWorkers(run);
   return fits;
 }
@@ -47,8 +47,8 @@ export function decidesAgain(run: Run, { Select, Op }: ResultOut): boolean {
   const { heirs, cases } = select;
   const addsReceive = heirs !== undefined && cases.some((one, at) => one.Op === caseOps.recv && !heirs.includes(at));
   // Only a put-back takes the result out of the state, and makes the ID of the select free.
-  if (!addsReceive || run.arrived.size > 1 || run.open.awake.size > 0) return false;
-  run.registered.delete(Select);
+  if (!addsReceive || run.selects.arrived.size > 1 || run.open.awake.size > 0) return false;
+  run.selects.registered.delete(Select);
   select.heirs = undefined;
   return true;
 }
@@ -74,7 +74,7 @@ function storedCases({ origin }: Run, op: string) {
 /** The new position of each case of the open select `op`. */
 function openHeirs(run: Run, op: string, cases: readonly CaseBody[]): number[] | undefined {
   const old = storedCases(run, op);
-  const heirs = old.map(({ At }, at) => heirOf(old, at, cases, { sinceMs: run.since.get(op), dueMs: At }));
+  const heirs = old.map(({ At }, at) => heirOf(old, at, cases, { sinceMs: run.notes.openedAt.get(op), dueMs: At }));
   const isWhole = heirs.every((heir) => heir !== undefined) && new Set(heirs).size === heirs.length;
   return isWhole && old.length > 0 && cases.length > old.length ? heirs : undefined;
 }

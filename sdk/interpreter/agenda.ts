@@ -22,6 +22,7 @@ import {
 } from "../../runs/format/run.js";
 import { interruptionError } from "../../runs/format/start.js";
 import { readError, writeError } from "../values/errors.js";
+import { appendEntry } from "./append.js";
 import { decidesAgain, entryForCode, resultForCode } from "./added-cases.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
@@ -32,7 +33,7 @@ import { inEventOrder, postponesTimer } from "./event-order.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
-import { addLoad, makeRoom } from "./partial-commits.js";
+import { makeRoom } from "./partial-commits.js";
 import { newSelects } from "./selects.js";
 import {
   endOperation,
@@ -73,9 +74,9 @@ export type Turn =
 export function takeTurn(run: Run): Turn | undefined {
   for (;;) {
     if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginCompensation(run);
-    const next = run.agenda[0]?.kind;
+    const next = run.code.agenda[0]?.kind;
     if (!isOver(run) && (next === "result" || next === "stepEnded" || next === "lose")) makeRoom(run);
-    const task = run.agenda.shift();
+    const task = run.code.agenda.shift();
     if (task === undefined) return void releaseUnblocked(run);
     const turn = perform(run, task);
     if (turn) return turn;
@@ -97,14 +98,14 @@ export function addResults(run: Run, { results, isDelivered = false, isRepeated,
   const suspect = isRepeated ? [{ kind: "suspect", steps } as const] : [];
   if (why !== undefined) explainLosses(run, why);
   run.unstored.results.push(...results);
-  run.arrived = new Set(results.map(({ Select }) => Select));
-  run.agenda.push(...suspect);
+  run.selects.arrived = new Set(results.map(({ Select }) => Select));
+  run.code.agenda.push(...suspect);
   // A cancellation comes last, so that the code still gets what was received before it.
   const isLast = ({ Select }: ResultOut) => Number(Select === cancelSelect);
   for (const result of inEventOrder(run, results).toSorted((one, other) => isLast(one) - isLast(other)))
-    run.agenda.push({ kind: "result", result, isDelivered }, { kind: "takeover" }, ...suspect);
-  if (isRepeated) run.agenda.push({ kind: "lose", steps, why });
-  if (run.mayHaveBegun.steps.size > 0) run.agenda.push({ kind: "delivered" });
+    run.code.agenda.push({ kind: "result", result, isDelivered }, { kind: "takeover" }, ...suspect);
+  if (isRepeated) run.code.agenda.push({ kind: "lose", steps, why });
+  if (run.code.mayHaveBegun.steps.size > 0) run.code.agenda.push({ kind: "delivered" });
 }
 
 function perform(run: Run, task: AgendaItem): Turn | undefined {
@@ -126,19 +127,20 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
       const mayHideResult = task.result.Select === cancelSelect && run.origin.workflow.isHosted && !isOver(run);
       const succeeded = mayHideResult ? takeSucceeded(run) : undefined;
       if (succeeded === undefined) return takeResult(run, task.result);
-      run.agenda.unshift(task);
+      run.code.agenda.unshift(task);
       return endStep(run, succeeded);
     }
     case "stepEnded":
       return endStep(run, task.entry);
     // What an earlier version has received, and the code now asks for.
     case "takeover": {
-      if (run.held.size > 0) settleHeldValues(run);
-      const result = !isOver(run) && run.takeover.received.length > 0 && run.takeover.next(receivers(run));
+      if (run.code.heldValues.size > 0) settleHeldValues(run);
+      const result =
+        !isOver(run) && run.durable.takeover.received.length > 0 && run.durable.takeover.next(receivers(run));
       if (!result) return undefined;
-      if (run.registered.has(result.Select)) run.unstored.interrupted.add(result.Select);
+      if (run.selects.registered.has(result.Select)) run.unstored.interrupted.add(result.Select);
       withdraw(run, result.Select);
-      run.agenda.unshift(task);
+      run.code.agenda.unshift(task);
       return record(run, result);
     }
     // The worker that died could begin steps wherever it had nothing to store.
@@ -150,7 +152,7 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
         task.steps.delete(step);
         const entry = run.open.due.has(step) && isUnfinished(run, step) && loseAttempt(run, step, task.why);
         if (!entry) continue;
-        run.agenda.unshift(task);
+        run.code.agenda.unshift(task);
         return endStep(run, entry);
       }
       return undefined;
@@ -159,11 +161,13 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
 
 /** The open selects that a kept value may be for, the oldest first. */
 function receivers(run: Run): SelectBody[] {
-  const stored = [...run.registered.keys()].flatMap((op) => {
+  const stored = [...run.selects.registered.keys()].flatMap((op) => {
     const open = run.open.get(op);
     return open?.kind === "select" && !open.heirs ? { ID: op, Cases: open.cases } : [];
   });
-  return [...stored, ...newSelects(run)].filter(({ ID = "" }) => !(run.arrived.has(ID) && run.registered.has(ID)));
+  return [...stored, ...newSelects(run)].filter(
+    ({ ID = "" }) => !(run.selects.arrived.has(ID) && run.selects.registered.has(ID)),
+  );
 }
 
 function replayEntry(run: Run, at: number): Turn | undefined {
@@ -172,11 +176,11 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   if (mismatch) return { kind: "mismatch", mismatch };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
-    run.unreplayed = run.origin.data.journal.slice(at).find((one) => isAnswer(run, one));
-    run.agenda.unshift({ kind: "replayed" });
+    run.code.unreplayed = run.origin.data.journal.slice(at).find((one) => isAnswer(run, one));
+    run.code.agenda.unshift({ kind: "replayed" });
     return undefined;
   }
-  run.agenda.unshift({ kind: "replay", at: at + 1 });
+  run.code.agenda.unshift({ kind: "replay", at: at + 1 });
   if (entry.op === marks.undo) return beginCompensation(run);
   return isAnswer(run, entry) ? give(run, entry) : undefined;
 }
@@ -184,14 +188,17 @@ function replayEntry(run: Run, at: number): Turn | undefined {
 /** Whether a worker has stored all that the code did with its last result. A portion may end within the turn of its last wait. */
 export function isTurnStored(run: Run): boolean {
   if (isRecorded(run)) return true;
-  const [task] = run.agenda;
+  const [task] = run.code.agenda;
   return task?.kind === "replay" && run.origin.data.journal.findLastIndex((entry) => readAs(entry, "wait")) >= task.at;
 }
 
 /** The entries that the replay has still to reach, up to the first one that a retry may drop. */
-export function* comingEntries({ agenda, origin: { data }, probe }: Run): Iterable<JournalEntry> {
-  const [task] = agenda;
-  const end = (probe && data.gaps?.at) ?? data.journal.length;
+export function* comingEntries(run: Run): Iterable<JournalEntry> {
+  const {
+    origin: { data },
+  } = run;
+  const [task] = run.code.agenda;
+  const end = (run.probe && data.gaps?.at) ?? data.journal.length;
   for (let at = task?.kind === "replay" ? task.at : end; at < end; at++) yield data.journal[at] as JournalEntry;
 }
 
@@ -223,28 +230,33 @@ function skippedCompensation(run: Run, at: number): Mismatch | undefined {
 }
 
 /** Finds a select that the state has and that the code does not ask for. */
-function unaskedSelect({ registered, open, journal, loops }: Run): Turn | undefined {
-  for (const [id, recorded] of registered) {
+function unaskedSelect(run: Run): Turn | undefined {
+  const { open, journal } = run;
+  for (const [id, recorded] of run.selects.registered) {
     if (readPlaceName(id) !== undefined) continue;
     const op = readRetrySelect(id)?.op ?? id;
     // A select can be in the journal and in the state: the journal was stored while the lock was kept.
     if (open.has(id) || open.get(op)?.kind === "step" || journal.get(op) !== undefined) continue;
-    if (![startSelect, cancelSelect, prioritySelect].includes(id) && !journal.isPast(id, loops))
+    if (![startSelect, cancelSelect, prioritySelect].includes(id) && !journal.isPast(id, run.durable.loops))
       return { kind: "mismatch", mismatch: { op: id, recorded } };
   }
   return undefined;
 }
 
 function takeResult(run: Run, result: ResultOut): Turn | undefined {
-  const { registered, journal, loops, takeover, origin } = run;
+  const { journal } = run;
+  const { takeover } = run.durable;
   const { Select, Op, Ok, Chan } = result;
   if (isStranded(run, result)) {
     run.unstored.handled.add(Select);
     if (Op === caseOps.recv || thrownBy(run)) takeover.keep(result);
   } else if (isOver(run)) {
     // The run has ended without this result. A signal in it is unread.
-    const isNew = registered.delete(Select) && journal.get(Select) === undefined && !journal.isPast(Select, loops);
-    if (isNew && Op === caseOps.recv && Ok && isInboxOf(origin.id, String(Chan))) takeover.keep(result);
+    const isNew =
+      run.selects.registered.delete(Select) &&
+      journal.get(Select) === undefined &&
+      !journal.isPast(Select, run.durable.loops);
+    if (isNew && Op === caseOps.recv && Ok && isInboxOf(run.origin.id, String(Chan))) takeover.keep(result);
   } else if (!decidesAgain(run, result)) return record(run, resultForCode(run, result));
   return undefined;
 }
@@ -260,16 +272,16 @@ export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boole
 /** Makes an entry of a result, unless the journal has one or the code no longer waits for it. */
 function record(run: Run, result: ResultOut): Turn | undefined {
   const { Select: op } = result;
-  const { journal, loops } = run;
-  run.registered.delete(op);
-  if (op === prioritySelect || journal.get(op) !== undefined || run.takeover.take(result)) return undefined;
+  const { journal } = run;
+  run.selects.registered.delete(op);
+  if (op === prioritySelect || journal.get(op) !== undefined || run.durable.takeover.take(result)) return undefined;
   const retaken = readPlaceName(op);
   if (retaken !== undefined) return void regainPlace(run, retaken);
   const timer = readRetrySelect(op);
   if (timer !== undefined) return void wakeStep(run, timer);
   const is = op === startSelect || op === cancelSelect ? op : run.open.get(op)?.is;
   if (is === undefined) {
-    const isKnown = journal.isPast(op, loops) || isWaiting(run, op) || run.unstored.handled.has(op);
+    const isKnown = journal.isPast(op, run.durable.loops) || isWaiting(run, op) || run.unstored.handled.has(op);
     return isKnown ? undefined : { kind: "mismatch", mismatch: { op, recorded: "a result" } };
   }
   const isStoredSignal = result.Op === caseOps.recv && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
@@ -277,19 +289,16 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   const notes = { ...(op === cancelSelect && { kept: true }), ...waitNotes(run, op), ...newEpoch(run) };
   const entry = Object.assign(entryOf(given, is), notes);
   Object.assign(entry, newMoment(run, entry));
-  journal.push(entry);
-  addLoad(run, entry);
+  appendEntry(run, entry, "result");
   return give(run, entry);
 }
 
 function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
   const entry = Object.assign(outcome, newEpoch(run), newMoment(run, outcome));
-  run.retries.delete(entry.op);
-  run.ended.delete(entry.op);
-  run.journal.push(entry);
-  run.unstored.ended.set(entry.op, entry);
-  addLoad(run, entry);
-  run.agenda.unshift({ kind: "takeover" });
+  run.durable.retries.delete(entry.op);
+  run.durable.ended.delete(entry.op);
+  appendEntry(run, entry, "step");
+  run.code.agenda.unshift({ kind: "takeover" });
   return give(run, entry);
 }
 
@@ -298,18 +307,18 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
   watchVars(run, entry);
-  run.given = entry;
+  run.code.given = entry;
   if (!run.isReplay) run.unstored.given.push(entry);
   enterEpoch(run, entry);
-  run.clock = clockAfter(run.clock, entry, run.loops);
+  run.code.clock = clockAfter(run.code.clock, entry, run.durable.loops);
   if (op === cancelSelect) return wait && cancel(run, wait);
   if (op === startSelect) {
     run.phase = { is: "running" };
     return { kind: "start" };
   }
   const isProtected = run.open.get(op)?.branch.cancellation.isProtected;
-  if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.endedAfterFailure.push(op);
-  const forCode = run.addsCases ? entryForCode(run, entry) : entry;
+  if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.ending.endedAfterFailure.push(op);
+  const forCode = run.durable.addsCases ? entryForCode(run, entry) : entry;
   const open = takeAnswered(run, forCode);
   if (open) return { kind: "answer", answer: { open, entry: forCode } };
   return run.probe ? void run.probe.unasked.add(op) : { kind: "mismatch", mismatch: { op, recorded: is } };
@@ -318,16 +327,16 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
 function cancel(run: Run, wait: WaitEntry): Turn | undefined {
   if (wait.isToldLater && thrownBy(run)) return undefined;
   const error = readError(interruptionError(run.data, wait.case, wait.data));
-  const aborted = run.main.branch.cancellation.begin(error, wait.isToldLater);
+  const aborted = run.code.main.branch.cancellation.begin(error, wait.isToldLater);
   if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
   return { kind: "cancel", error, aborted };
 }
 
 /** Nothing else runs any more. */
 function beginCompensation(run: Run): Turn {
-  const wentOn = run.endedAfterFailure.length > 0 && { wentOn: [...run.endedAfterFailure] };
-  const compensates = run.undoes.size > 0 && { undoes: [...run.undoes] };
-  mark(run, marks.undo, { ...wentOn, ...compensates, ...(isCancelled(run) && { cleanedUp: run.hasCleanedUp }) });
+  const wentOn = run.ending.endedAfterFailure.length > 0 && { wentOn: [...run.ending.endedAfterFailure] };
+  const compensates = run.ending.compensatedChildren.size > 0 && { undoes: [...run.ending.compensatedChildren] };
+  mark(run, marks.undo, { ...wentOn, ...compensates, ...(isCancelled(run) && { cleanedUp: run.ending.hasCleanedUp }) });
   endOperation(run, "");
   run.phase = { is: "undoing", causes: thrownBy(run) ?? [] };
   return { kind: "undo" };
@@ -335,5 +344,5 @@ function beginCompensation(run: Run): Turn {
 
 export function mark(run: Run, op: string, notes: Partial<Did>): void {
   if (!isRecorded(run) && run.journal.get(op) === undefined)
-    run.journal.push({ op, is: op, did: true, ...notes, ...nowNotes(run) });
+    appendEntry(run, { op, is: op, did: true, ...notes, ...nowNotes(run) }, "derived");
 }

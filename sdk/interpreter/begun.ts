@@ -30,11 +30,16 @@ export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {
 }
 
 /** Whether the service must learn of this step before it begins. */
-export function needsRecord({ stored: { data }, retries, origin }: Run, step: OpenStep): boolean {
+export function needsRecord(run: Run, step: OpenStep): boolean {
+  const {
+    stored: { data },
+    origin,
+  } = run;
   const { begun = [], next = [], journal } = data;
   // The code of a task is its one step.
   if (origin.workflow.task || (journal.length === 0 && !origin.workflow.eager)) return false;
-  if (retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op)) return false;
+  if (run.durable.retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op))
+    return false;
   return !next.includes(firstStepOf(step));
 }
 
@@ -42,8 +47,8 @@ export function needsRecord({ stored: { data }, retries, origin }: Run, step: Op
 export function leaseStepOf(run: Run, step: OpenStep, isEncoded: boolean): LeaseStep {
   const { op, is } = step;
   return isEncoded
-    ? { op, turn: run.turns, hidden: hiddenLabel(run.data, is) }
-    : Object.assign(begunOf(run, step), { turn: run.turns });
+    ? { op, turn: run.commits.turns, hidden: hiddenLabel(run.data, is) }
+    : Object.assign(begunOf(run, step), { turn: run.commits.turns });
 }
 
 function hiddenLabel({ seed }: Pick<StoredData, "seed">, is: string): string {
@@ -61,7 +66,7 @@ export function mayHaveBegun(data: StoredData, details: unknown, isSuspect: bool
 
 /** The label of the step that may have begun at this operation, if the code now asks for something else. */
 export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
-  const { steps, next } = run.mayHaveBegun;
+  const { steps, next } = run.code.mayHaveBegun;
   const step = steps.get(op);
   if (step !== undefined) {
     steps.delete(op);
@@ -69,7 +74,7 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
     return step.hidden === hiddenLabel(run.data, is) ? undefined : hiddenStep;
   }
   // Only what follows from the results that the dead worker had.
-  const isOpenQuestion = next.length > 0 && !run.isReplay && run.turns === run.origin.data.turn;
+  const isOpenQuestion = next.length > 0 && !run.isReplay && run.commits.turns === run.origin.data.turn;
   // Branches share their places, as the handlers of an object do. Such code is only kept from giving the key to another step.
   const { eager, keepsOlderWays } = run.origin.workflow;
   if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
@@ -79,7 +84,10 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
 }
 
 /** A step that has begun, and that the code has not asked for although it has had all its results. */
-export function unaskedStep({ mayHaveBegun: { steps } }: Run): { op: string; recorded: string } | undefined {
+export function unaskedStep(run: Run): { op: string; recorded: string } | undefined {
+  const {
+    mayHaveBegun: { steps },
+  } = run.code;
   const [step] = steps.values();
   steps.clear();
   return step && { op: step.op, recorded: "is" in step ? step.is : hiddenStep };

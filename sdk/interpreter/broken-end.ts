@@ -32,15 +32,15 @@ export interface Wreck {
 
 /** Undefined for an object and its messages, which have their own way to end. */
 export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
-  const { origin, phase, main, stored, unstored } = run;
+  const { origin, phase, stored, unstored } = run;
   if (isBuiltIn(origin.workflow) && !origin.workflow.task) return undefined;
   const { data, added } = withGiven(run, rescuedData(run, loss));
   const { journal, retries = {}, loops = {}, begun = [] } = stored.data;
   const hasOpenWork = Object.keys(retries).length + Object.keys(loops).length + begun.length > 0;
   const hasWork = hasOpenWork || journal.some((entry) => readAs(entry, "step", "loop", "effect"));
   const isUnreplayed = phase.is === "broken" && phase.isInReplay && hasWork;
-  const isCleaningUp = run.hasCleanedUp || main.branch.knowsOfEnd;
-  const mayOwe = !origin.workflow.task && (run.hasDeferred || isUnreplayed || isCleaningUp);
+  const isCleaningUp = run.ending.hasCleanedUp || run.code.main.branch.knowsOfEnd;
+  const mayOwe = !origin.workflow.task && (run.ending.hasDeferred || isUnreplayed || isCleaningUp);
   return { data, added, results: unstored.results, selects: [...stored.registered.keys()], mayOwe };
 }
 

@@ -12,8 +12,8 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../runs/format/run.js";
-import { excludeOlderWorkers } from "./earlier.js";
-import type { Clock, Run } from "./run.js";
+import { excludeOlderWorkers } from "./changes.js";
+import type { Clock, DurableState, Run } from "./run.js";
 import { begunNow, type Scope, type TurnTime } from "./scope.js";
 
 /** A worker that gets a result within this time does not note when it has got it. */
@@ -28,7 +28,10 @@ export function skewOf({ deliveredMs, ownMs }: { readonly deliveredMs: number; r
 }
 
 /** The note for an entry that the code gets for the first time. A task has no code that could read the clock. */
-export function newMoment({ clock, clockMs, skewMs, origin }: Run, entry: JournalEntry): Moment {
+export function newMoment(run: Run, entry: JournalEntry): Moment {
+  const { origin } = run;
+  const { clock } = run.code;
+  const { clockMs, skewMs } = run.worker;
   if (origin.workflow.task) return {};
   const logMs = origin.workflow.ignoresEpochs ? 0 : clockMs + skewMs;
   const firedAt = readAs(entry, "wait")?.firedAt;
@@ -37,14 +40,14 @@ export function newMoment({ clock, clockMs, skewMs, origin }: Run, entry: Journa
 }
 
 /** The clock after the code has got this entry. */
-export function clockAfter({ latestMs, waitedMs }: Clock, entry: JournalEntry, loops: Run["loops"]): Clock {
+export function clockAfter({ latestMs, waitedMs }: Clock, entry: JournalEntry, loops: DurableState["loops"]): Clock {
   const waited = Math.max(waitedMs, readAs(entry, "wait")?.firedAt ?? 0);
   const { now = Math.max(waited, beginOfIterations(entry.op, loops)), seen } = entry;
   return { turn: seen === undefined ? { now } : { now, seen }, latestMs: Math.max(latestMs, now), waitedMs: waited };
 }
 
 /** A replay lacks the selects of finished iterations. */
-function beginOfIterations(op: string, loops: Run["loops"]): number {
+function beginOfIterations(op: string, loops: DurableState["loops"]): number {
   let latest = 0;
   for (const [loop, { now = 0 }] of loops) if (op.startsWith(`${loop}@`)) latest = Math.max(latest, now);
   return latest;
@@ -52,24 +55,24 @@ function beginOfIterations(op: string, loops: Run["loops"]): number {
 
 /** The time of what the code of this scope does now. A replay begins an iteration in the turn of an earlier entry. */
 export function timeOf(run: Run, scope: Scope): TurnTime {
-  return begunNow(run, run.entering ?? scope)?.time ?? run.clock.turn;
+  return begunNow(run.code, run.code.entering ?? scope)?.time ?? run.code.clock.turn;
 }
 
 /** The time with which the stored iteration of `loop` has begun. Workers up to 0.4 have left only the timeline. */
 export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
-  const frame = run.loops.get(loop) as LoopFrame;
-  const finished = frame.now === undefined ? (run.past?.entries ?? []) : [];
+  const frame = run.durable.loops.get(loop) as LoopFrame;
+  const finished = frame.now === undefined ? (run.notes.past?.entries ?? []) : [];
   const fired = finished.map((entry) => (entry.op.startsWith(`${loop}@`) && readAs(entry, "wait")?.firedAt) || 0);
   const { now = Math.max(timeOf(run, scope).now, ...fired), seen } = frame;
-  if (frame.now === undefined) run.loops.set(loop, { ...frame, now });
-  run.clock.latestMs = Math.max(run.clock.latestMs, now);
+  if (frame.now === undefined) run.durable.loops.set(loop, { ...frame, now });
+  run.code.clock.latestMs = Math.max(run.code.clock.latestMs, now);
   return seen === undefined ? { now } : { now, seen };
 }
 
 /** `p.now()`. If a worker of 0.4 would give the code another time, it must not get the run. */
 export function readClock(run: Run, scope: Scope): number {
   const { now } = timeOf(run, scope);
-  if (now !== run.clock.waitedMs && !run.origin.workflow.ignoresEpochs) excludeOlderWorkers(run);
+  if (now !== run.code.clock.waitedMs && !run.origin.workflow.ignoresEpochs) excludeOlderWorkers(run);
   return now;
 }
 

@@ -58,10 +58,10 @@ interface Draft extends Content, Partial<Relabelled> {
 
 /** Whether something has happened that a step must not run ahead of. A result alone is not: the state still has it. */
 export function hasChanges(run: Run): boolean {
-  const { mustCommit: hasOther, ended, effects, cancels, bound } = run.unstored;
+  const { mustCommit, ended, effects, cancels, bound } = run.unstored;
   return (
-    hasOther ||
-    ended.size + effects.size + cancels.size + bound.size + run.partialCommits.length > 0 ||
+    mustCommit ||
+    ended.size + effects.size + cancels.size + bound.size + run.commits.partialCommits.length > 0 ||
     hasSelectsToAdd(run)
   );
 }
@@ -72,7 +72,7 @@ export function hasChanges(run: Run): boolean {
  */
 export function commitOf(run: Run, input: CommitInput): Commit {
   const { outgoing, keepsLock } = input;
-  const [partialCommit] = run.partialCommits;
+  const [partialCommit] = run.commits.partialCommits;
   const draft = partialCommit
     ? partialCommitCommit(run, partialCommit, outgoing)
     : lastCommit(run, outgoing, keepsLock);
@@ -96,8 +96,8 @@ export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
 }
 
 /** A compensation has failed, or a retry has not finished it yet. */
-function isOwing({ owed, data }: Run): boolean {
-  return owed !== undefined || data.retried?.isOwed === true;
+function isOwing(run: Run): boolean {
+  return run.ending.owed !== undefined || run.data.retried?.isOwed === true;
 }
 
 /** A node that terminates an open run cannot look behind its codec, so the label must tell it of the debt. */
@@ -106,20 +106,20 @@ function showsDebt(run: Run, { data }: Draft, { hasDebts = false, isEncoded = fa
 }
 
 function markOf(run: Run): Mark | undefined {
-  const [partialCommit] = run.partialCommits;
+  const [partialCommit] = run.commits.partialCommits;
   if (partialCommit) return partialCommit.data.retries ? "retrying" : undefined;
   const result = outcomeOf(run);
-  if (result === undefined) return run.retries.size > 0 ? "retrying" : undefined;
-  if (run.owed) return "owed";
+  if (result === undefined) return run.durable.retries.size > 0 ? "retrying" : undefined;
+  if (run.ending.owed) return "owed";
   return endStatusOf(result, isCancelled(run)) === "cancelled" ? "cancelled" : undefined;
 }
 
 /** Whether the next commit is cheaper, or makes later ones cheaper, if the journal is that of the state. */
 export function needsJournal(run: Run): boolean {
-  const { journal, data, loops } = run;
+  const { journal, data } = run;
   if (journal.isApart) return false;
-  if (journal.isLarge || run.partialCommits.length > 0) return true;
-  const parts = { input: data.input, dates: data.dates, loops: Object.fromEntries(loops) };
+  if (journal.isLarge || run.commits.partialCommits.length > 0) return true;
+  const parts = { input: data.input, dates: data.dates, loops: Object.fromEntries(run.durable.loops) };
   return maySpill(run) && !isOver(run) && hasLargeValue(parts);
 }
 
@@ -171,7 +171,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
       ...common,
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
-      cancel: [...unstored.cancels, ...run.registered.keys()],
+      cancel: [...unstored.cancels, ...run.selects.registered.keys()],
     };
   }
   const add = selectsToAdd(run, keepsLock);
@@ -184,7 +184,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
     // A select that has got more cases replaces the stored one.
     cancel: [
       ...unstored.cancels,
-      ...(run.addsCases ? add.map(({ ID }) => ID).filter((id) => run.registered.has(id)) : []),
+      ...(run.durable.addsCases ? add.map(({ ID }) => ID).filter((id) => run.selects.registered.has(id)) : []),
     ],
   };
 }
@@ -194,9 +194,10 @@ const nextMax = 8;
 
 /** Steps that the run has had already cannot come again. */
 function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningData, "next"> | undefined {
-  const { origin, journal, registered, open } = run;
-  const known = [...(origin.firstSteps ?? [])].filter((one) => !journal.get(one.slice(0, one.indexOf(" "))));
-  const waits = keepsLock ? [] : [...add.map(({ ID }) => ID), ...registered.keys()].filter((op) => open.has(op));
+  const known = [...(run.origin.firstSteps ?? [])].filter((one) => !run.journal.get(one.slice(0, one.indexOf(" "))));
+  const waits = keepsLock
+    ? []
+    : [...add.map(({ ID }) => ID), ...run.selects.registered.keys()].filter((op) => run.open.has(op));
   const expected = expectedSteps(run, waits).map(firstStepOf);
   const next = expected.length === 0 ? known : [...new Set([...known, ...expected])].slice(-nextMax);
   return next.length > 0 ? { next } : undefined;
@@ -210,7 +211,7 @@ function partialCommitCommit(run: Run, partialCommit: PartialCommit, outgoing: O
   const layout = run.journal.isApart && formatFor({ isApart: true });
   const effects = partialCommit.effects.map((op) => run.unstored.effects.get(op) as Effect);
   return {
-    data: withStreams({ ...partialCommit.data, ...layout, turn: run.turns + 1 }, outgoing),
+    data: withStreams({ ...partialCommit.data, ...layout, turn: run.commits.turns + 1 }, outgoing),
     ...(run.journal.isApart && { journal: { keep, add: journal.slice(keep) } }),
     mark: markOf(run),
     ...effectsOf(run, effects),
@@ -227,7 +228,7 @@ function effectsOf(run: Run, effects: readonly Effect[]): Pick<Draft, "deadlock"
   const { mustEnd, eager } = run.origin.workflow;
   const checked = checkCalls(effects, run.open.newCalls);
   return {
-    mustEnd: mustEnd === true || (eager === true && run.turns > 0),
+    mustEnd: mustEnd === true || (eager === true && run.commits.turns > 0),
     ...("effect" in checked ? { effects: [], deadlock: checked } : { effects: checked }),
   };
 }
@@ -238,34 +239,40 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
 
 /** What the end keeps for a retry, or only for the timeline. Older clients retry only what is in `run`. */
 function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
-  const { origin, data, keeps } = run;
-  const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
+  const { origin, data } = run;
+  const { keeps } = run.ending;
+  const mayRetry = (hasFailed(run) || run.ending.owed !== undefined) && canBeRetried(run);
   // A retry of its caller lets a cancelled child continue.
   const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.workflow.task);
   if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
   const compensated = hasCompensated(run) && { undone: true as const };
-  return mayRetry && !run.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
+  return mayRetry && !run.ending.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
 }
 
 /** An end that keeps nothing of the run still tells which signals it has not read. */
-function unreadOf({ origin, takeover, unfinished }: Run): Pick<DoneData, "unread"> {
-  const unread = signalsIn(origin.id, [...unfinished, ...takeover.received]).map((one) => ({ ...one, Data: null }));
+function unreadOf(run: Run): Pick<DoneData, "unread"> {
+  const { unfinished } = run.durable;
+  const unread = signalsIn(run.origin.id, [...unfinished, ...run.durable.takeover.received]).map((one) => ({
+    ...one,
+    Data: null,
+  }));
   return unread.length > 0 ? { unread } : {};
 }
 
 function hasCompensated(run: Run): boolean {
-  return run.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
+  return run.ending.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
 }
 
 /** An object and its messages cannot. */
-function canBeRetried({ keeps, origin }: Run): boolean {
-  return keeps === "all" && (!isBuiltIn(origin.workflow) || origin.workflow.task === true);
+function canBeRetried(run: Run): boolean {
+  const { origin } = run;
+  return run.ending.keeps === "all" && (!isBuiltIn(origin.workflow) || origin.workflow.task === true);
 }
 
 function owedOf(run: Run, result: Completion): End["owed"] {
-  if (run.owed) return canBeRetried(run) ? run.owed : { ...run.owed, isFinal: true };
+  if (run.ending.owed) return canBeRetried(run) ? run.ending.owed : { ...run.ending.owed, isFinal: true };
   return "error" in result && result.error.message.includes(compensatingText) ? false : undefined;
 }
 

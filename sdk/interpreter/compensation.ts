@@ -9,6 +9,7 @@ import { errorOf } from "../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../runs/format/owed.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
+import { appendEntry } from "./append.js";
 import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
 import type { Run } from "./run.js";
@@ -20,19 +21,24 @@ import type { Scope } from "./scope.js";
  * @returns the wait for the mark at which it is put off, if a retry has flagged that
  */
 export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonly Open[]): OpenLoop | undefined {
-  for (const open of waiting) if (run.stopped.delete(open.op)) run.open.add(open, run.registered.has(open.op));
+  for (const open of waiting)
+    if (run.code.stopped.delete(open.op)) run.open.add(open, run.selects.registered.has(open.op));
   const mark = run.journal.get(owedMark(slot)) as OwedMark | undefined;
-  run.compensationTurn = { number: slot, asked: waiting.map(({ op }) => op), counts: mark?.again && mark.counts };
+  run.ending.compensationTurn = {
+    number: slot,
+    asked: waiting.map(({ op }) => op),
+    counts: mark?.again && mark.counts,
+  };
   return mark?.again && { kind: "loop", op: mark.op, is: mark.is, branch: scope.branch };
 }
 
 /** The replay has reached the mark of this slot. @returns the operations that the compensation waits for */
 export function putOff(run: Run, scope: Scope): readonly Open[] {
-  const { asked = [], counts = {} } = run.compensationTurn ?? {};
+  const { asked = [], counts = {} } = run.ending.compensationTurn ?? {};
   const waiting = asked.flatMap((op) => run.open.get(op) ?? []);
   for (const open of waiting) {
     run.open.delete(open.op);
-    run.stopped.set(open.op, open);
+    run.code.stopped.set(open.op, open);
   }
   // It may have asked for more after its failure, for example in a `catch`.
   for (const one of withAncestors(scope)) one.count = counts[one.path] ?? one.count;
@@ -41,20 +47,21 @@ export function putOff(run: Run, scope: Scope): readonly Open[] {
 
 /** @param thrown the operations that the error has come from, as far as that is known */
 export function failSlot(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
-  const { journal, open, compensationTurn: slot } = run;
-  const op = owedMark(slot?.number ?? 0);
-  const asked = slot?.asked ?? [];
+  const { journal } = run;
+  const { compensationTurn } = run.ending;
+  const op = owedMark(compensationTurn?.number ?? 0);
+  const asked = compensationTurn?.asked ?? [];
   const entries = asked.flatMap((one) => journal.get(one) ?? []);
   const failed = thrown.length > 0 ? thrown : entries.filter(errorOf).map((entry) => entry.op);
-  const causes = [...failed, ...asked.filter((one) => open.has(one))];
+  const causes = [...failed, ...asked.filter((one) => run.open.has(one))];
   const counts = Object.fromEntries(withAncestors(scope).map(({ path, count }) => [path, count]));
   const mark: OwedMark = { op, is: "owed", did: shortError(error), causes, counts, ...nowNotes(run) };
-  const [next] = run.agenda;
+  const [next] = run.code.agenda;
   // In the replay of a journal of a worker up to 0.3, the mark belongs before the entries that are still to come.
   if (journal.get(op) === undefined)
-    journal.insert(mark, next?.kind === "replay" ? run.origin.data.journal[next.at] : undefined);
+    appendEntry(run, mark, "derived", next?.kind === "replay" ? run.origin.data.journal[next.at] : undefined);
   const [cause] = failed;
-  run.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };
+  run.ending.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };
 }
 
 /** A compensation may use the `p` of any function around its `p.defer`. */

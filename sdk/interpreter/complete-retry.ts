@@ -60,7 +60,8 @@ export function wantedChildren(run: Run): Child[] {
   const labels = new Set(kept.map(({ is }) => is));
   // The code may cancel a child on purpose, and then wait for its end.
   const isCalled = (id: string) => calls.has(id) && !labels.has(labelOf({ kind: "close", chan: cancelChannel(id) }));
-  const isWanted = (id: string) => !(id in (data.gaps?.children ?? {})) && (run.ownedChildren.has(id) || isCalled(id));
+  const isWanted = (id: string) =>
+    !(id in (data.gaps?.children ?? {})) && (run.code.ownedChildren.has(id) || isCalled(id));
   // Workers up to 0.2 have not noted the IDs of their children.
   const starts = kept.flatMap((entry) => {
     const child = run.probe?.spawned.get(entry.op);
@@ -82,7 +83,9 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   const stays = new Set(kept);
   // A call that has ended with its caller is made again, unless a recorded select has its ID.
   const isLost = (id: string | undefined) =>
-    id !== undefined && !(decided[id] ?? gaps.children[id] ?? !run.ownedChildren.has(id)) && !isAwaited(run, kept, id);
+    id !== undefined &&
+    !(decided[id] ?? gaps.children[id] ?? !run.code.ownedChildren.has(id)) &&
+    !isAwaited(run, kept, id);
   // A retry that only compensates must not repeat a call from before the interruption.
   const interruptedAt = data.retried?.isOwed ? kept.findIndex(({ op }) => op === cancelSelect) : -1;
   const loops = Object.entries(data.loops ?? {});

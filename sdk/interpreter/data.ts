@@ -16,8 +16,9 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 
 /** @param added the selects that the commit adds */
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
-  const { journal, loops, ended } = run;
-  const { received } = run.takeover;
+  const { journal } = run;
+  const { loops, ended } = run.durable;
+  const { received } = run.durable.takeover;
   const {
     seed,
     task,
@@ -35,9 +36,12 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   } = run.data;
   const { isApart } = journal;
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
-  const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
-  const isBeyondOld = run.needsNewWorker || run.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
-  const minRelease = run.excludesOlderWorkers ? "0.5" : (run.data.minRelease ?? (isBeyondOld ? "0.4" : undefined));
+  const retries = run.durable.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
+  const isBeyondOld =
+    run.durable.needsNewWorker || run.selects.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
+  const minRelease = run.durable.excludesOlderWorkers
+    ? "0.5"
+    : (run.data.minRelease ?? (isBeyondOld ? "0.4" : undefined));
   const format = formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined });
   const rest: Omit<RunningData, "slct" | "process" | "version"> = {
     seed,
@@ -47,38 +51,38 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(none && { none }),
     ...(dates && { dates }),
     ...(keepsDates(run) && { keepsDates: true }),
-    ...(run.hasRefusedValue && { refusedValue: true }),
-    ...(run.addsCases && { addsCases: true }),
+    ...(run.durable.hasRefusedValue && { refusedValue: true }),
+    ...(run.durable.addsCases && { addsCases: true }),
     ...(minRelease && { minRelease }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(timeoutFrom && { timeoutFrom }),
     ...(retried && { retried }),
     ...(run.data.mayRepeat && { mayRepeat: true }),
     ...(defersFrom !== undefined && { defersFrom }),
-    ...(run.aborted.size > 0 && { aborted: [...run.aborted.values()] }),
-    ...(run.older.length > 0 && { older: run.older }),
+    ...(run.durable.aborted.size > 0 && { aborted: [...run.durable.aborted.values()] }),
+    ...(run.durable.older.length > 0 && { older: run.durable.older }),
     ...(childKeys && { childKeys }),
     ...(keyOwners && { keyOwners }),
     ...(needs && { needs }),
     ...storedHeaders(run.headers),
-    turn: run.turns + 1,
+    turn: run.commits.turns + 1,
     journal: [...journal.entries],
     ...(loops.size > 0 && { loops: Object.fromEntries(loops) }),
     ...retries,
     ...(ended.size > 0 && { ended: [...ended.values()] }),
     ...(received.length > 0 && { received }),
-    ...(run.unfinished.length > 0 && { unfinished: run.unfinished }),
+    ...(run.durable.unfinished.length > 0 && { unfinished: run.durable.unfinished }),
     ...runNotes(run),
   };
   return Object.assign(format, headOf(run), rest);
 }
 
 /** A step whose timer has no room in the state yet stores when that is due. */
-function* retriesOf({ retries, timers }: Run, added: readonly SelectBody[]): Iterable<[string, StepRetry]> {
+function* retriesOf(run: Run, added: readonly SelectBody[]): Iterable<[string, StepRetry]> {
   const ids = new Set(added.map(({ ID }) => ID));
-  for (const [op, retry] of retries) {
+  for (const [op, retry] of run.durable.retries) {
     const id = retrySelect(op, retry.attempts);
-    const dueAt = ids.has(id) ? undefined : timers.get(id)?.dueAt;
+    const dueAt = ids.has(id) ? undefined : run.selects.timers.get(id)?.dueAt;
     yield [op, dueAt === undefined ? retry : { ...retry, dueAt }];
   }
 }

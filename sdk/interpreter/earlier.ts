@@ -13,16 +13,10 @@ export function hasLegacyCompensation(run: Run): boolean {
 
 /** 0.1.0 stored what JSON makes of a value that is refused now. */
 export function letsValuesPass(run: Run): boolean {
-  return isRecorded(run) && !run.hasRefusedValue;
+  return isRecorded(run) && !run.durable.hasRefusedValue;
 }
 
 /** Up to 0.2.0 the code got dates as text. The worker that begins a run decides it: see `RunningData.keepsDates`. */
 export function keepsDates({ origin: { data } }: Run): boolean {
   return data.keepsDates ?? data.journal.length === 0;
-}
-
-/** Workers up to 0.4 would replay the run differently from now on. No step may begin before that is stored. */
-export function excludeOlderWorkers(run: Run): void {
-  if (!run.excludesOlderWorkers) run.unstored.mustCommit = true;
-  run.excludesOlderWorkers = true;
 }

@@ -5,7 +5,7 @@
  * of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration notes its epoch too.
  */
 import type { Epoch, RunningData } from "../../runs/format/run.js";
-import { excludeOlderWorkers } from "./earlier.js";
+import { excludeOlderWorkers } from "./changes.js";
 import type { Definition, Run } from "./run.js";
 import { begunNow, type Scope } from "./scope.js";
 
@@ -24,13 +24,13 @@ export function epochIn({ epoch, keepsDraws }: Epoch): Epoch {
 
 /** To be called when a turn begins with this entry. */
 export function enterEpoch(run: Run, entry: Epoch): void {
-  run.results += 1;
-  run.epoch = epochIn(entry);
+  run.code.resultCount += 1;
+  run.code.epoch = epochIn(entry);
 }
 
 /** The epoch of what the code of this scope does now. */
 export function epochOf(run: Run, scope: Scope): Epoch {
-  return begunNow(run, scope)?.epoch ?? run.epoch;
+  return begunNow(run.code, scope)?.epoch ?? run.code.epoch;
 }
 
 /** The epoch for a value that depends on it. Workers up to 0.4 would make another one, so they must not get the run. */

@@ -15,7 +15,7 @@ import { readAs } from "../../runs/format/format.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
-import { excludeOlderWorkers } from "./earlier.js";
+import { amendEntry, excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
 import { interruptSelect } from "./operations.js";
 import type { Run } from "./run.js";
@@ -57,8 +57,9 @@ export function postponesTimer(run: Run, result: ResultOut): boolean {
     cases.some(({ Op, Chan }) => Op === caseOps.recv && early.includes(Chan)),
   );
   // No later event may overtake the timer.
-  if (!receivesAgain || run.agenda.some((task) => task.kind === "result" && !timerOf(run, task.result))) return false;
-  run.registered.delete(select.op);
+  if (!receivesAgain || run.code.agenda.some((task) => task.kind === "result" && !timerOf(run, task.result)))
+    return false;
+  run.selects.registered.delete(select.op);
   run.open.delete(select.op);
   run.open.add(Object.assign(select, { cases: select.cases.with(result.Case, { Op: caseOps.time, At }) }));
   return true;
@@ -75,17 +76,17 @@ function timerOf({ open, origin }: Run, { Select, Op }: ResultOut): OpenSelect |
 /** Ends a select because a step or a branch among its cases has ended. A timer that has fired after that does not count. */
 export function interruptForCase(run: Run, select: OpenSelect): boolean {
   const { op } = select;
-  const result = run.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+  const result = run.selects.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
   if (result?.Op === caseOps.time && run.open.has(op) && !mayHaveGoneOn(run)) {
-    run.arrived = new Set([...run.arrived].filter((one) => one !== op));
+    run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
     run.unstored.handled.add(op);
   }
   return interruptSelect(run, select);
 }
 
 /** A worker up to 0.4 may have begun a step after the other choice, without a commit. */
-function mayHaveGoneOn({ mayHaveBegun }: Run): boolean {
-  return mayHaveBegun.steps.size > 0;
+function mayHaveGoneOn(run: Run): boolean {
+  return run.code.mayHaveBegun.steps.size > 0;
 }
 
 /**
@@ -99,8 +100,7 @@ export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: str
   if (last === undefined || (eventAtOf(last) ?? 0) <= dueAt) return false;
   if (last.lateFor === select.op) return true;
   if (run.isReplay || mayHaveGoneOn(run)) return false;
-  run.journal.replace({ ...last, lateFor: select.op });
-  run.unstored.mustCommit = true;
+  amendEntry(run, { ...last, lateFor: select.op });
   excludeOlderWorkers(run);
   return true;
 }

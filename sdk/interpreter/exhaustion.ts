@@ -11,9 +11,9 @@ import { retrySelect } from "../../runs/format/run.js";
 import type { Run } from "./run.js";
 
 /** Undefined if no step is exhausted. @param isEncoded a codec hides the names and errors of the steps from the nodes */
-export function reasonToPause({ open, retries }: Run, isEncoded: boolean): string | undefined {
-  const [step] = open.exhausted;
-  return step && exhaustedReason(step.op, isEncoded ? undefined : retries.get(step.op));
+export function reasonToPause(run: Run, isEncoded: boolean): string | undefined {
+  const [step] = run.open.exhausted;
+  return step && exhaustedReason(step.op, isEncoded ? undefined : run.durable.retries.get(step.op));
 }
 
 /** Gives the exhausted steps the timers of their next attempts. */
@@ -21,10 +21,10 @@ export function beginRounds(run: Run, afterMs: number): void {
   for (const step of run.open.exhausted) {
     step.isExhausted = false;
     run.open.setState(step, "sleeping");
-    const retry = run.retries.get(step.op);
+    const retry = run.durable.retries.get(step.op);
     invariant(retry !== undefined, "an exhausted step has the record of its attempts");
-    run.retries.set(step.op, present({ ...retry, isExhausted: undefined }));
-    const timer = { time: { After: afterMs }, turn: run.turns, dueAt: run.clockMs + afterMs };
-    run.timers.set(retrySelect(step.op, retry.attempts), timer);
+    run.durable.retries.set(step.op, present({ ...retry, isExhausted: undefined }));
+    const timer = { time: { After: afterMs }, turn: run.commits.turns, dueAt: run.worker.clockMs + afterMs };
+    run.selects.timers.set(retrySelect(step.op, retry.attempts), timer);
   }
 }

@@ -9,7 +9,8 @@ export { notice, type Cancellation } from "./cancellation.js";
 export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
 export { beginSlot, failSlot, putOff } from "./compensation.js";
-export { excludeOlderWorkers, keepsDates, letsValuesPass } from "./earlier.js";
+export { excludeOlderWorkers } from "./changes.js";
+export { keepsDates, letsValuesPass } from "./earlier.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
 export {
@@ -28,7 +29,8 @@ export { isCall, type Named, type Open, type OpenSelect, type OpenStep } from ".
 export {
   addEffect,
   addOpen,
-  bind,
+  bindCall,
+  bindSpawn,
   cancelChild,
   dropRefusedValue,
   endOperation,
@@ -47,6 +49,7 @@ export {
   passSpawns,
   refusalOf,
   tell,
+  unbind,
   use,
   withdrawLoser,
   type OperationAnswer as Answer,
@@ -68,7 +71,7 @@ export {
   type Run,
   type Vars,
 } from "./run.js";
-export { beginPart, isInPart, lastOp, newScope, spawnsOf, type Scope } from "./scope.js";
+export { beginPart, isInPart, lastOp, newScope, type Scope } from "./scope.js";
 export { selectsMax } from "./selects.js";
 export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";

@@ -4,7 +4,7 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry } from "../../runs/format/run.js";
-import type { Journal } from "./journal.js";
+import type { JournalView } from "./journal.js";
 import type { Named } from "./open.js";
 import type { Run } from "./run.js";
 
@@ -37,7 +37,7 @@ export function expectedSteps({ journal, open }: Run, waits: readonly string[]):
     );
 }
 
-function repeatedSteps(journal: Journal): Repeated[] {
+function repeatedSteps(journal: JournalView): Repeated[] {
   const lastLabels = new Map<string, string>();
   const repeated = new Map<string, Repeated>();
   for (const entry of journal.entries.slice(-entriesMax)) {
@@ -53,7 +53,7 @@ function repeatedSteps(journal: Journal): Repeated[] {
 }
 
 /** Undefined unless the entry is a step, and only a few steps lie between it and a wait. */
-function distanceFromWait(journal: Journal, step: JournalEntry): number | undefined {
+function distanceFromWait(journal: JournalView, step: JournalEntry): number | undefined {
   let entry: JournalEntry | undefined = step;
   for (let distance = 1; distance <= distanceMax && readAs(entry, "step"); distance++) {
     entry = journal.get(moved(step.op, -distance));

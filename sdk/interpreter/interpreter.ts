@@ -18,6 +18,7 @@ import {
 } from "../../runs/format/run.js";
 import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
+import { noteDecision, requireNewWorker } from "./changes.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
 import { beginRounds } from "./exhaustion.js";
@@ -74,16 +75,16 @@ export type Input =
 export function step(run: Run, input: Input): void {
   switch (input.kind) {
     case "time":
-      run.clockMs = Math.round(input.nowMs);
+      run.worker.clockMs = Math.round(input.nowMs);
       return;
     case "handedOut":
-      run.skewMs = input.skewMs ?? 0;
-      return void Object.assign(run.selectCount, { count: input.selects, delivered: input.results });
+      run.worker.skewMs = input.skewMs ?? 0;
+      return void Object.assign(run.selects.selectCount, { count: input.selects, delivered: input.results });
     case "results":
       return addResults(run, input);
     case "attemptEnded": {
       const entry = endAttempt(run, input);
-      if (entry) run.agenda.push({ kind: "stepEnded", entry });
+      if (entry) run.code.agenda.push({ kind: "stepEnded", entry });
       return;
     }
     case "stored":
@@ -91,26 +92,25 @@ export function step(run: Run, input: Input): void {
     case "paused":
       return beginRounds(run, input.afterMs);
     case "keepSelect":
-      run.selectCount.count += 1;
+      run.selects.selectCount.count += 1;
       return;
     case "notStored":
-      run.refusals = { ...run.refusals, isTooMuch: isLasting(input.error) };
+      run.commits.refusals = { ...run.commits.refusals, isTooMuch: isLasting(input.error) };
       return;
     case "hasJournals":
       return needsJournal(run) ? run.journal.moveApart() : undefined;
     case "hasNewForm":
-      run.needsNewWorker = true;
-      return;
+      return requireNewWorker(run);
     case "childSeen":
       return noteOwner(run, input.id, input.isForeign);
     case "accepted":
       return accepted(run, input.op, input.input);
     case "checked":
-      run.unstored.mustCommit ||= !run.isReplay;
+      if (!run.isReplay) noteDecision(run);
       return;
     case "threw":
       // What the function has left behind, for example in Promise.all, does not know what the function knew.
-      if (input.isMain) run.main.branch.knowsOfEnd = false;
+      if (input.isMain) run.code.main.branch.knowsOfEnd = false;
       return run.phase.is === "running" ? fail(run, input) : undefined;
     case "ended":
       return isOver(run) ? undefined : end(run, input.outcome);
@@ -119,23 +119,23 @@ export function step(run: Run, input: Input): void {
         run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run), isInReplay: run.isReplay };
       return;
     case "owed":
-      run.owed ??= { error: input.error };
+      run.ending.owed ??= { error: input.error };
       return;
     case "deferred":
       return deferred(run);
     case "valueRefused":
-      run.hasRefusedValue ||= !isRecorded(run);
+      run.durable.hasRefusedValue ||= !isRecorded(run);
       return;
     case "noRetry":
-      run.keeps = run.keeps === "all" ? "timeline" : run.keeps;
+      run.ending.keeps = run.ending.keeps === "all" ? "timeline" : run.ending.keeps;
       return;
     case "keepNothing":
-      run.keeps = "nothing";
+      run.ending.keeps = "nothing";
       return;
     case "keepLess":
       return run.journal.replace(input.entry);
     case "joinPortions":
-      return void run.partialCommits.splice(0);
+      return void run.commits.partialCommits.splice(0);
   }
 }
 
@@ -154,7 +154,7 @@ export type Ready =
  */
 export function takeReady(run: Run, hasOutput = false): Ready {
   if (run.phase.is === "broken") return { kind: "broken", error: run.phase.error };
-  if (run.partialCommits.length > 0) return { kind: "store", keepsLock: true };
+  if (run.commits.partialCommits.length > 0) return { kind: "store", keepsLock: true };
   const { awake, due } = run.open;
   // Steps that follow each other would keep the lock for ever, and with it the selects that have had their results.
   const yields = due.size === awake.size && (needsCommit(run) || startableSteps(run).length === 0);
@@ -175,26 +175,26 @@ export function mustStore(run: Run): boolean {
 
 /** A rewind must not take the result of a child with an ID from the code again, if a compensation has undone that. */
 function deferred(run: Run): void {
-  run.hasDeferred = true;
-  const id = run.given && resultOwner(closedChannelOf(run.given));
+  run.ending.hasDeferred = true;
+  const id = run.code.given && resultOwner(closedChannelOf(run.code.given));
   const start = id === undefined ? undefined : run.journal.entries.findLast(({ child }) => child === id);
-  if (id !== undefined && start && hasOwnId(run.data.seed, start)) run.undoes.add(id);
+  if (id !== undefined && start && hasOwnId(run.data.seed, start)) run.ending.compensatedChildren.add(id);
 }
 
 function end(run: Run, outcome: Completion): void {
   releaseEffects(run);
   // What the branches have not used stays visible as unread.
-  if ("value" in outcome) noteStoppedBranches(run, run.main);
+  if ("value" in outcome) noteStoppedBranches(run, run.code.main);
   cancelBound(run, "");
   run.phase = { is: "ended", outcome, causes: thrownBy(run) };
 }
 
 function stored(run: Run, commit: Commit): void {
   const { data, journal, vars, add, cancel, begun, spilled } = commit;
-  const [partialCommit] = run.partialCommits;
-  run.selectCount.count += add.length - cancel.length;
-  run.turns += 1;
-  run.refusals = noRefusals;
+  const [partialCommit] = run.commits.partialCommits;
+  run.selects.selectCount.count += add.length - cancel.length;
+  run.commits.turns += 1;
+  run.commits.refusals = noRefusals;
   if (partialCommit && "journal" in data) {
     run.journal.storedAs(data.journal);
     run.stored = { data, vars: run.stored.vars, registered: partialCommit.registered, spill: spilled?.spill };
@@ -203,15 +203,20 @@ function stored(run: Run, commit: Commit): void {
   const announced = new Set(begun.map(({ op }) => op));
   for (const one of run.open.atMostOnce) one.isAnnounced = announced.has(one.op);
   for (const { ID } of add) {
-    run.registered.set(ID, run.open.get(ID)?.is ?? "time");
+    run.selects.registered.set(ID, run.open.get(ID)?.is ?? "time");
     run.open.register(ID);
-    run.timers.delete(ID);
+    run.selects.timers.delete(ID);
   }
   if (journal) run.journal.stored(journal);
   forgetClosed(run);
   run.unstored = noChanges();
   if ("journal" in data)
-    run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered), spill: spilled?.spill };
+    run.stored = {
+      data,
+      vars: vars ?? run.stored.vars,
+      registered: new Map(run.selects.registered),
+      spill: spilled?.spill,
+    };
   notePlacesStored(run);
 }
 
@@ -219,7 +224,7 @@ function stored(run: Run, commit: Commit): void {
 function accepted(run: Run, op: string | undefined, input: StoredInput | undefined): void {
   const replaced = <T>(given: T): T => Object.assign({}, given, input, { raw: undefined });
   // No step may begin before the new input is stored: the schema could give another one after a crash.
-  if (input) run.unstored.mustCommit = true;
+  if (input) noteDecision(run);
   if (op === undefined) {
     run.data = replaced(run.data);
     run.stored = { ...run.stored, data: run.data };

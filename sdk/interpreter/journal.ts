@@ -19,6 +19,9 @@ export function lengthOf(entry: JournalEntry): number {
   return length;
 }
 
+/** The journal without the method that adds entries. */
+export type JournalView = Omit<Journal, "add">;
+
 export class Journal {
   #entries: JournalEntry[];
   readonly #byOp = new Map<string, JournalEntry>();
@@ -69,15 +72,12 @@ export class Journal {
     if (this.isApart) this.#stored = sharedLength(entries, this.#entries);
   }
 
-  push(entry: JournalEntry): void {
+  /** Adds an entry before `next`, or at the end. The journal of a run gets its entries through append.ts. */
+  add(entry: JournalEntry, next?: JournalEntry): void {
+    const at = next ? this.#entries.lastIndexOf(next) : -1;
+    if (at >= 0) return this.#splice(at, 0, entry);
     this.#entries.push(entry);
     this.#byOp.set(entry.op, entry);
-  }
-
-  /** Adds an entry before `next`, or at the end. */
-  insert(entry: JournalEntry, next: JournalEntry | undefined): void {
-    const at = next ? this.#entries.lastIndexOf(next) : -1;
-    this.#splice(at < 0 ? this.#entries.length : at, 0, entry);
   }
 
   /** Replaces the entry of the same operation. */

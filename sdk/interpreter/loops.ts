@@ -13,6 +13,7 @@ import type {
   Stored,
   WrittenError,
 } from "../../runs/format/run.js";
+import { appendEntry } from "./append.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
@@ -28,15 +29,16 @@ const lastMax = 256 * 1024;
 const sparedMax = 1000;
 
 /** What a replay has to wait for at a loop: its recorded end, or a cancellation that came before its iteration. */
-export function waitOfLoop({ journal, loops }: Run, loop: Named): OpenLoop | undefined {
-  if (journal.get(loop.op) !== undefined) return { kind: "loop", ...loop };
-  const untilCancelled = loops.get(loop.op)?.cancelled;
+export function waitOfLoop(run: Run, loop: Named): OpenLoop | undefined {
+  if (run.journal.get(loop.op) !== undefined) return { kind: "loop", ...loop };
+  const untilCancelled = run.durable.loops.get(loop.op)?.cancelled;
   return untilCancelled && !loop.branch.cancellation.reason ? { kind: "loop", ...loop, untilCancelled } : undefined;
 }
 
 /** Gives the variables the values with which the stored iteration began. */
-export function resumeLoop({ loops, vars }: Run, { op }: Named): void {
-  const kept = loops.get(op)?.vars;
+export function resumeLoop(run: Run, { op }: Named): void {
+  const { vars } = run;
+  const kept = run.durable.loops.get(op)?.vars;
   if (kept === undefined) return;
   for (const name of Object.keys(vars)) delete vars[name];
   Object.assign(vars, structuredClone(kept));
@@ -47,9 +49,9 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
   const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
   const cancelled = branch.cancellation.isUntold(branch) ? "untold" : true;
-  const before: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
+  const before: Partial<LoopFrame> = run.durable.loops.get(op) ?? nowNotes(run);
   const { t, spared, received, lostValues, childTypes, promises } = before;
-  run.loops.set(op, {
+  run.durable.loops.set(op, {
     n,
     carry,
     ...notes,
@@ -69,42 +71,44 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
 /** Until the loop ends, only its body may ask for operations of `scope`. */
 export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: LoopFrame; iteration: Scope } {
   const time = enterIteration(run, scope, op);
-  const frame = run.loops.get(op) as LoopFrame;
+  const frame = run.durable.loops.get(op) as LoopFrame;
   scope.loop = op;
   const iteration = newScope(`${op}@${frame.n}`, scope.branch, scope);
-  iteration.begun = { results: run.results, epoch: epochIn(frame), time };
+  iteration.begun = { resultCount: run.code.resultCount, epoch: epochIn(frame), time };
   return { frame, iteration };
 }
 
 /** Calls the body of a loop. Up to its first `await`, the clock of every `p` shows the time of the iteration. */
 export function callBody<T>(run: Run, iteration: Scope, body: () => T): T {
-  const outer = run.entering;
-  run.entering = iteration;
+  const outer = run.code.entering;
+  run.code.entering = iteration;
   try {
     return body();
   } finally {
-    run.entering = outer;
+    run.code.entering = outer;
   }
 }
 
 /** Drops all records of an iteration. Promises and processes that `next` knows by their IDs keep their channels. */
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
-  const frame = run.loops.get(loop);
+  const frame = run.durable.loops.get(loop);
   const { dropped, spared, values, traces } = dropIteration(run, iteration, { next, frame });
   const received = frame && values && { received: undefined, ...withValues(frame, values) };
-  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared, ...traces }, received));
+  if (frame) run.durable.loops.set(loop, Object.assign({}, frame, { spared, ...traces }, received));
   forgetAborted(run, iteration);
   forgetOlderWays(run, loop);
   notePast(run, dropped);
   forgetMaps(run, iteration);
 }
 
-function forgetMaps({ maps }: Run, { path }: Scope): void {
+function forgetMaps(run: Run, { path }: Scope): void {
+  const { maps } = run.notes;
   for (const op of maps.keys()) if (op.startsWith(`${path}.`)) maps.delete(op);
 }
 
-function forgetAborted({ aborted }: Run, { path }: Scope): void {
+function forgetAborted(run: Run, { path }: Scope): void {
+  const { aborted } = run.durable;
   for (const op of aborted.keys()) if (op.startsWith(`${path}.`)) aborted.delete(op);
 }
 
@@ -134,8 +138,14 @@ function dropIteration(
   releaseEffects(run, (op) => op.startsWith(inside));
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
-  const inner = [...run.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
-  for (const map of [run.used, run.stopped, run.loops, run.ended, run.varChanges.selects])
+  const inner = [...run.durable.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
+  for (const map of [
+    run.code.madeInLoops,
+    run.code.stopped,
+    run.durable.loops,
+    run.durable.ended,
+    run.code.varChanges.selects,
+  ])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };
@@ -145,10 +155,10 @@ function dropIteration(
 }
 
 /** IDs of the children and promises of the operations with this prefix, and those that their loops have spared. */
-function* madeIn({ used, loops, journal }: Run, prefix: string): Iterable<string> {
-  for (const [op, id] of used) if (op.startsWith(prefix)) yield id;
-  for (const [op, { spared }] of loops) if (spared && op.startsWith(prefix)) yield* spared;
-  for (const { op, spared } of journal.entries) if (spared && op.startsWith(prefix)) yield* spared;
+function* madeIn(run: Run, prefix: string): Iterable<string> {
+  for (const [op, id] of run.code.madeInLoops) if (op.startsWith(prefix)) yield id;
+  for (const [op, { spared }] of run.durable.loops) if (spared && op.startsWith(prefix)) yield* spared;
+  for (const { op, spared } of run.journal.entries) if (spared && op.startsWith(prefix)) yield* spared;
 }
 
 /** Gives up the channels of the IDs that `value` does not name. @returns the other IDs */
@@ -177,9 +187,9 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   // A failed iteration keeps its entries, and they must tell which of its values have returned.
   if ("error" in end) noteStoppedBranches(run, iteration);
   // A retry of its caller lets a cancelled child continue.
-  const mayContinue = !isCancelled(run) || run.compensationTurn !== undefined || run.data.parent !== undefined;
+  const mayContinue = !isCancelled(run) || run.ending.compensationTurn !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
-  const frame = run.loops.get(op);
+  const frame = run.durable.loops.get(op);
   const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   // A retry of a failed loop begins with the same carry.
@@ -194,15 +204,16 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   // A retry goes back into the iteration that has failed.
   if (!last) forgetOlderWays(run, op);
   if (!last) forgetAborted(run, iteration);
-  run.loops.delete(op);
+  run.durable.loops.delete(op);
   leaveLoop(iteration.parent as Scope);
-  run.journal.push({
+  const complete: JournalEntry = {
     ...entry,
     ...(!last && values && withValues(frame ?? {}, values)),
     ...(!last && traces),
     ...(spared && iteration.parent?.inLoop && { spared }),
     ...(branch.knowsOfEnd && branch.cancellation.reason && { told: true }),
-  });
+  };
+  appendEntry(run, complete, "derived");
 }
 
 /** Lets the code around a loop ask for operations again. */
@@ -211,12 +222,12 @@ export function leaveLoop(scope: Scope): void {
 }
 
 function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readonly string[]): FailedIteration {
-  const frame = run.loops.get(loop) as LoopFrame;
+  const frame = run.durable.loops.get(loop) as LoopFrame;
   const inside = `${path}.`;
   const causes = thrown.length > 0 && { causes: thrown };
   const { effects } = run.unstored;
   const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));
-  const loops = Object.fromEntries([...run.loops].filter(([op]) => op.startsWith(inside)));
+  const loops = Object.fromEntries([...run.durable.loops].filter(([op]) => op.startsWith(inside)));
   if (JSON.stringify(journal).length <= lastMax) return { frame, journal, loops, ...callsOf(run, inside), ...causes };
   const { returned, lost } = valuesIn({ id: run.origin.id, seed: run.data.seed }, journal, Object.values(loops));
   const received = withValues(frame, { returned: [], dropped: [], lost: lost + returned.length });

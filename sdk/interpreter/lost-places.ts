@@ -19,13 +19,13 @@ export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
   if (!hasPlace(run, "lost")) return undefined;
   const barriers: Barriers = new Map();
   const busy = busyBranches(run);
-  for (const [op, { phase }] of run.places) if (phase === "lost") addBarrier(barriers, op, busy);
+  for (const [op, { phase }] of run.code.places) if (phase === "lost") addBarrier(barriers, op, busy);
   return (op) => isBehind(barriers, op);
 }
 
 /** The result channels of the children whose starts are postponed. The service would tell a branch that waits there that they are gone. */
-export function postponedResults({ postponed }: Run): Set<string> {
-  const effects = Array.from(postponed.values(), ({ effect }) => effect);
+export function postponedResults(run: Run): Set<string> {
+  const effects = Array.from(run.code.postponed.values(), ({ effect }) => effect);
   return new Set(effects.flatMap((effect) => (effect.kind === "spawn" ? resultChannel(effect.spawn.id) : [])));
 }
 
@@ -35,10 +35,11 @@ export function selectsForLost(run: Run): SelectBody[] {
   const barriers: Barriers = new Map();
   const busy = busyBranches(run);
   const selects: SelectBody[] = [];
-  for (const [op, { take, phase }] of run.places) {
+  for (const [op, { take, phase }] of run.code.places) {
     if (phase !== "lost") continue;
     const ID = placeName(op);
-    if (!isBehind(barriers, op) && !run.registered.has(ID)) selects.push({ ID, Cases: withPlaceName(op, [take]) });
+    if (!isBehind(barriers, op) && !run.selects.registered.has(ID))
+      selects.push({ ID, Cases: withPlaceName(op, [take]) });
     addBarrier(barriers, op, busy);
   }
   return selects;
@@ -47,7 +48,7 @@ export function selectsForLost(run: Run): SelectBody[] {
 /** The places that the code has taken before this operation, in its branch or around it. */
 export function placesAround(run: Run, op: string): HeldPlace[] {
   const busy = busyBranches(run);
-  return [...run.places].flatMap(([take, place]) => {
+  return [...run.code.places].flatMap(([take, place]) => {
     const barriers: Barriers = new Map();
     addBarrier(barriers, take, busy);
     return isBehind(barriers, op) ? place : [];

@@ -4,10 +4,11 @@
  * A replay must start each item at the same moment as the first time, whatever concurrency the code gives now. So the journal has
  * the concurrency at the start of the map `5`, and `5.0.40` has a change after 40 items had ended.
  */
+import { appendEntry } from "./append.js";
+import { requireNewWorker } from "./changes.js";
 import type { Named } from "./open.js";
 import { nowNotes } from "./notes.js";
 import { nameOperation } from "./operations.js";
-import { addLoad, makeRoom } from "./partial-commits.js";
 import type { OpenMap, Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 
@@ -25,12 +26,12 @@ export function beginMap(
   const map: OpenMap = { scope, concurrency, counts: { total: given.total, completed: 0, failed: 0, running: 0 } };
   // Calls end with the map, and spawned runs do not.
   scope.isMap = true;
-  if (!isInMap(scope.parent)) run.maps.set(scope.path, map);
-  if (run.maps.size > notedMax) {
-    const smallest = [...run.maps.values()].reduce((one, other) =>
+  if (!isInMap(scope.parent)) run.notes.maps.set(scope.path, map);
+  if (run.notes.maps.size > notedMax) {
+    const smallest = [...run.notes.maps.values()].reduce((one, other) =>
       other.counts.total < one.counts.total ? other : one,
     );
-    run.maps.delete(smallest.scope.path);
+    run.notes.maps.delete(smallest.scope.path);
   }
   return map;
 }
@@ -45,7 +46,7 @@ export function completeItem(run: Run, map: OpenMap, wanted: number): void {
   counts.running -= 1;
   counts.completed += 1;
   // The last worker may have begun items without a write.
-  const mayChange = wanted !== map.concurrency && !run.isReplay && run.agenda.at(-1)?.kind !== "delivered";
+  const mayChange = wanted !== map.concurrency && !run.isReplay && run.code.agenda.at(-1)?.kind !== "delivered";
   if (!mayChange && run.journal.get(`${scope.path}.0.${counts.completed}`) === undefined) return;
   const changes = Object.assign(newScope(`${scope.path}.0`, scope.branch, scope), { count: counts.completed - 1 });
   map.concurrency = recorded(run, nameOperation(run, changes, { kind: "map" }), wanted);
@@ -53,17 +54,14 @@ export function completeItem(run: Run, map: OpenMap, wanted: number): void {
 
 export function endMap(run: Run, { scope, counts }: OpenMap): void {
   counts.running = 0;
-  counts.endedAt ??= (run.isReplay ? run.data.maps?.[scope.path]?.endedAt : undefined) ?? run.clockMs;
+  counts.endedAt ??= (run.isReplay ? run.data.maps?.[scope.path]?.endedAt : undefined) ?? run.worker.clockMs;
 }
 
 function recorded(run: Run, { op, is }: Named, concurrency: number, given?: string): number {
-  run.needsNewWorker = true;
+  requireNewWorker(run);
   const known = run.journal.get(op);
   if (known) return known.concurrency ?? concurrency;
-  makeRoom(run);
   const entry = { op, is, did: true as const, concurrency, ...(given !== undefined && { given }), ...nowNotes(run) };
-  run.journal.push(entry);
-  addLoad(run, entry);
-  run.unstored.mustCommit = true;
+  appendEntry(run, entry, "decision");
   return concurrency;
 }

@@ -26,24 +26,25 @@ function isOff({ origin }: Run): boolean {
 
 /** Of something that happens in this turn. */
 export function nowNotes(run: Run): Pick<Notes, "t"> {
-  return isOff(run) ? {} : { t: run.clockMs };
+  return isOff(run) ? {} : { t: run.worker.clockMs };
 }
 
 /** Of something that began at `t` and ends in this turn. */
 export function spanNotes(run: Run, t: number | undefined): Pick<Notes, "t" | "ms"> {
-  return isOff(run) || t === undefined ? {} : { t, ms: Math.max(0, run.clockMs - t) };
+  return isOff(run) || t === undefined ? {} : { t, ms: Math.max(0, run.worker.clockMs - t) };
 }
 
 /** A select that the service has keeps the time at which the code first reached it. Workers up to 0.2 have not stored that. */
 export function noteOpen(run: Run, { kind, op }: Open): void {
-  if (kind === "select" && !run.registered.has(op) && run.journal.get(op) === undefined) run.since.set(op, run.clockMs);
+  if (kind === "select" && !run.selects.registered.has(op) && run.journal.get(op) === undefined)
+    run.notes.openedAt.set(op, run.worker.clockMs);
 }
 
 /** Of the result of a select. The start and the cancellation have no open operation. */
 export function waitNotes(run: Run, op: string): Notes {
   const open = run.open.get(op);
   if (open?.kind !== "select") return nowNotes(run);
-  const notes = spanNotes(run, run.since.get(op));
+  const notes = spanNotes(run, run.notes.openedAt.get(op));
   const { t } = notes;
   if (t === undefined || open.cases.length < 2) return notes;
   const timers = open.cases.flatMap(({ At, After }) =>
@@ -58,7 +59,7 @@ const namesMax = 50;
 /** The channel of an inbox has only the fingerprint of a long name, or of one with a slash. With a leading `?`, it looks like that of a request. */
 export function noteInbox(run: Run, chan: string, name: string): void {
   if (hiddenSignalsOf(chan, [name]).length > 0)
-    run.names = [...(run.names ?? []).filter((one) => one !== name), name].slice(-namesMax);
+    run.notes.inboxNames = [...(run.notes.inboxNames ?? []).filter((one) => one !== name), name].slice(-namesMax);
 }
 
 export function effectNotes(effect: Effect): Notes | undefined {
@@ -70,8 +71,8 @@ export function effectNotes(effect: Effect): Notes | undefined {
 // --------------------------------------------------------------------------------------------------------------- steps
 
 /** The number of the attempt that runs or comes next. */
-export function attemptOf({ retries }: Run, op: string): number {
-  return attemptsMade(retries.get(op)) + 1;
+export function attemptOf(run: Run, op: string): number {
+  return attemptsMade(run.durable.retries.get(op)) + 1;
 }
 
 function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
@@ -88,8 +89,8 @@ export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
     ms,
     w,
     n,
-    tries = run.retries.get(op)?.tries,
-  } = span ? (Object.assign(ownNotes(run, op), span) as Notes) : ((run.ended.get(op) ?? {}) as Notes);
+    tries = run.durable.retries.get(op)?.tries,
+  } = span ? (Object.assign(ownNotes(run, op), span) as Notes) : ((run.durable.ended.get(op) ?? {}) as Notes);
   return present({ t, ms: t === undefined ? undefined : (ms ?? 0), w, n, tries });
 }
 
@@ -102,10 +103,10 @@ export function failedNotes(run: Run, op: string, span: Span | undefined): TryNo
 const tracedMax = 20;
 
 /** The error as the record of a step keeps it until the next attempt has ended. */
-export function retryError({ retries }: Run, op: string, error: WrittenError): WrittenError {
+export function retryError(run: Run, op: string, error: WrittenError): WrittenError {
   if (!hasFrames(error)) return error;
   let traced = 0;
-  for (const [other, retry] of retries)
+  for (const [other, retry] of run.durable.retries)
     if (other !== op && hasFrames(retry.error) && ++traced >= tracedMax) return withoutTrace(error);
   return error;
 }
@@ -117,7 +118,7 @@ export function lostNotes(run: Run, op: string, n: number): TryNotes | undefined
   return { ...(t !== undefined && { t }), ...(w !== undefined && { w }) };
 }
 
-export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): Begun {
+export function begunOf(run: Run, { op, is, begunMs = run.worker.clockMs }: OpenStep): Begun {
   return isOff(run) ? { op, is } : { op, is, t: begunMs, ...ownNotes(run, op) };
 }
 
@@ -126,11 +127,14 @@ export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): 
 /** A replay repeats what has been noted. An object notes nothing, because each of its messages is a run. */
 export function notePast(run: Run, entries: readonly PastEntry[]): void {
   if (!isOff(run) && !run.isReplay && !run.origin.workflow.eager && entries.length > 0)
-    run.past = withPast(run.past, entries, mapNotes(run));
+    run.notes.past = withPast(run.notes.past, entries, mapNotes(run));
 }
 
 /** A map also ends with the code around it. */
-function mapNotes({ maps, clockMs, data }: Run): RunNotes["maps"] {
+function mapNotes(run: Run): RunNotes["maps"] {
+  const { data } = run;
+  const { maps } = run.notes;
+  const { clockMs } = run.worker;
   if (maps.size === 0) return undefined;
   for (const [op, { scope, counts }] of maps)
     if (hasEnded(scope)) counts.endedAt ??= data.maps?.[op]?.endedAt ?? clockMs;
@@ -139,23 +143,26 @@ function mapNotes({ maps, clockMs, data }: Run): RunNotes["maps"] {
 
 /** A wait that the code has given up, or that was interrupted. */
 export function noteLeft(run: Run, { kind, op, is }: Open): void {
-  const notes = kind === "select" && run.registered.has(op) ? spanNotes(run, run.since.get(op)) : {};
+  const notes = kind === "select" && run.selects.registered.has(op) ? spanNotes(run, run.notes.openedAt.get(op)) : {};
   if (notes.t !== undefined) notePast(run, [{ op, is, left: true, ...notes }]);
 }
 
 /** A rewind must know that this step may have had its effect, even if it never gets an entry. An object is never rewound. */
 export function noteAborted(run: Run, step: OpenStep): void {
   const { op, is, state } = step;
-  const { aborted, retries, ended, origin, journal } = run;
-  const wasStored = retries.has(op) || ended.has(op) || origin.data.begun?.some((one) => one.op === op);
+  const { origin } = run;
+  const { aborted } = run.durable;
+  const wasStored =
+    run.durable.retries.has(op) || run.durable.ended.has(op) || origin.data.begun?.some((one) => one.op === op);
   if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !(state === "running" || wasStored))
     return;
-  aborted.set(op, { op, is, after: journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
+  aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
 }
 
 /** To be called when a commit is stored. */
-export function forgetClosed({ since, open }: Run): void {
-  for (const op of since.keys()) if (!open.has(op)) since.delete(op);
+export function forgetClosed(run: Run): void {
+  const { openedAt } = run.notes;
+  for (const op of openedAt.keys()) if (!run.open.has(op)) openedAt.delete(op);
 }
 
 /** The members of `Data` for the timeline. */
@@ -164,11 +171,11 @@ export function runNotes(run: Run): RunNotes {
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {
     if (begun.length === begunMax) break;
-    if (!run.ended.has(step.op)) begun.push(begunOf(run, step));
+    if (!run.durable.ended.has(step.op)) begun.push(begunOf(run, step));
   }
   const waits: Record<string, string[]> = {};
   let count = 0;
-  for (const [op, t] of isOver(run) ? [] : run.since) {
+  for (const [op, t] of isOver(run) ? [] : run.notes.openedAt) {
     if (count === selectsMax) break;
     const open = run.open.get(op);
     if (open === undefined || (isOff(run) && !hasTimerBesideValue(open))) continue;
@@ -181,10 +188,10 @@ export function runNotes(run: Run): RunNotes {
     keep: isOff(run) ? ("result" as const) : undefined,
     parent,
     inLoop,
-    names: run.names,
+    names: run.notes.inboxNames,
     begun: begun.length > 0 ? begun : undefined,
     waits: count > 0 ? waits : undefined,
-    past: run.past && !isOff(run) ? storedPast(run.past, begun.length > 0) : undefined,
+    past: run.notes.past && !isOff(run) ? storedPast(run.notes.past, begun.length > 0) : undefined,
   });
 }
 

@@ -12,13 +12,15 @@ import { labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/for
 import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { appendEntry } from "./append.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
 import type { Branch } from "./cancellation.js";
+import { amendEntry, requireNewWorker } from "./changes.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
-import { addLoad, makeRoom } from "./partial-commits.js";
+import { countInCommit, makeRoom } from "./partial-commits.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
@@ -59,20 +61,20 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
     if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
   }
   // Corrected code of a compensation may ask for more than it did before it failed. Later ones have those numbers.
-  if (run.compensationTurn?.counts?.[scope.path] === scope.count)
-    scope.count += run.compensationTurn.number * opsOfSlot;
+  if (run.ending.compensationTurn?.counts?.[scope.path] === scope.count)
+    scope.count += run.ending.compensationTurn.number * opsOfSlot;
   const op = nextOp(scope);
-  if (isCleanup(run, scope.branch, operation)) run.hasCleanedUp = true;
-  run.compensationTurn?.asked.push(op);
+  if (isCleanup(run, scope.branch, operation)) run.ending.hasCleanedUp = true;
+  run.ending.compensationTurn?.asked.push(op);
   run.probe?.asked.set(op, operation);
-  run.probe?.turns.set(op, run.given?.op ?? "");
+  run.probe?.turns.set(op, run.code.given?.op ?? "");
   return { op, is, branch: scope.branch };
 }
 
 /** Whether a `catch` or a `finally` asks for work after the interruption of the run. */
-function isCleanup({ main }: Run, branch: Branch, operation: Operation): boolean {
+function isCleanup(run: Run, branch: Branch, operation: Operation): boolean {
   const { cancellation } = branch;
-  if (!main.branch.cancellation.reason || !cancellation.reason || cancellation.isUntold(branch)) return false;
+  if (!run.code.main.branch.cancellation.reason || !cancellation.reason || cancellation.isUntold(branch)) return false;
   if (operation.kind === "select") return operation.cases.some(({ Op }) => Op === caseOps.send);
   return operation.kind === "step" || operation.kind === "spawn" || operation.kind === "scope";
 }
@@ -83,8 +85,8 @@ export function mismatchOf(run: Run, named: Named, operation: Operation, given?:
   const entry = run.journal.get(op);
   const begun = otherStepAt(run, named);
   if (begun !== undefined && entry === undefined) return { op, recorded: begun, asked: is };
-  const loop = run.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
-  const recorded = entry?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is ?? loop ?? is;
+  const loop = run.durable.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
+  const recorded = entry?.is ?? run.selects.registered.get(op) ?? run.durable.retries.get(op)?.is ?? loop ?? is;
   const isSame = recorded === is || (entry !== undefined && isSameInFork(run, recorded, is));
   if (!isSame && !(operation.kind === "select" && addsCases(run, op, operation.cases)))
     return { op, recorded, asked: is };
@@ -96,8 +98,8 @@ export function mismatchOf(run: Run, named: Named, operation: Operation, given?:
 /** What the run has asked for before, at a coming operation of the scope. With `distance` 1 that is the next one. */
 export function operationAhead(run: Run, scope: Scope, distance: number): Operation | undefined {
   const op = lastOp({ ...scope, count: scope.count + distance });
-  const begun = run.mayHaveBegun.steps.get(op);
-  const recorded = run.journal.get(op)?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is;
+  const begun = run.code.mayHaveBegun.steps.get(op);
+  const recorded = run.journal.get(op)?.is ?? run.selects.registered.get(op) ?? run.durable.retries.get(op)?.is;
   const label = recorded ?? (begun && "is" in begun ? begun.is : undefined);
   return label === undefined ? undefined : parseLabel(label);
 }
@@ -123,13 +125,13 @@ export function tell({ phase }: Run, branch: Branch): void {
 /** The operation waits for its answer. It gets none if the run has failed and the thread has to stop. */
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
-  run.needsNewWorker ||= open.kind === "select" && open.cases.some(isTake);
-  if (run.phase.is === "stopping" && !mayGoOn(open)) return void run.stopped.set(open.op, open);
-  const stored = run.registered.get(open.op);
+  if (open.kind === "select" && open.cases.some(isTake)) requireNewWorker(run);
+  if (run.phase.is === "stopping" && !mayGoOn(open)) return void run.code.stopped.set(open.op, open);
+  const stored = run.selects.registered.get(open.op);
   const hasMoreCases = open.kind === "select" && (stored ?? open.is) !== open.is && !run.journal.get(open.op);
   if (hasMoreCases) withOldTimers(run, open);
   run.open.add(open, stored !== undefined && !hasMoreCases);
-  run.isWide ||= run.open.waits >= selectsMax;
+  run.selects.isWide ||= run.open.waits >= selectsMax;
 }
 
 /** Whether this is done before a run that has failed undoes anything: protected scopes, and steps that clean up. */
@@ -144,69 +146,72 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
   const refusal = run.origin.refused?.get(op);
   const entry = { op, is, did: refusal ?? (true as const), ...notes, ...nowNotes(run) };
   if (refusal) {
-    makeRoom(run);
-    run.journal.push(entry);
-    // No step may run ahead of a refusal: after a crash the service could accept the effect.
-    run.unstored.mustCommit = true;
+    appendEntry(run, entry, "refusal");
     return entry;
   }
   const effect = make(op);
   // Only the end of the turns shows which branches wait. Other branches may need a channel that this one makes.
-  if (effect.kind !== "make" && hasPlace(run, "lost")) run.postponed.set(op, { entry, effect });
-  else commitEffect(run, entry, effect);
+  if (effect.kind !== "make" && hasPlace(run, "lost")) run.code.postponed.set(op, { entry, effect });
+  else appendEntry(run, entry, effect);
   return Object.assign(entry, effectNotes(effect));
-}
-
-function commitEffect(run: Run, entry: JournalEntry, effect: Effect): void {
-  makeRoom(run);
-  run.journal.push(entry);
-  run.unstored.effects.set(entry.op, effect);
-  // A message is two states, and its select has the input again.
-  addLoad(run, effect.kind === "spawn" && effect.spawn.to ? [entry, effect, effect] : [entry, effect], true);
 }
 
 /** The postponed effects that pass the test go into the next commit. */
 export function releaseEffects(run: Run, isDue: (op: string, effect: Effect) => boolean = () => true): void {
-  for (const [op, { entry, effect }] of run.postponed) {
+  for (const [op, { entry, effect }] of run.code.postponed) {
     if (!isDue(op, effect)) continue;
-    run.postponed.delete(op);
-    commitEffect(run, entry, effect);
+    run.code.postponed.delete(op);
+    appendEntry(run, entry, effect);
   }
 }
 
 /** To be called when the code has had all its turns. */
 export function releaseUnblocked(run: Run): void {
-  if (run.postponed.size === 0) return;
+  if (run.code.postponed.size === 0) return;
   const isBlocked = waitsForPlace(run);
   releaseEffects(run, (op) => !isBlocked?.(op));
 }
 
 /** The operation has made a promise, started a process or sent a request. In a loop its channels are given up with the iteration. */
 export function use(run: Run, scope: Scope, op: string, id: string): void {
-  if (scope.inLoop) run.used.set(op, id);
+  if (scope.inLoop) run.code.madeInLoops.set(op, id);
   if (run.probe?.asked.get(op)?.kind === "spawn") run.probe.spawned.set(op, id);
 }
 
-/** The process `id` is cancelled when the operation ends. Without one it goes on. */
-export function bind({ ownedChildren: bound, named }: Run, id: string, op: string | undefined): void {
-  if (op !== undefined) return void bound.set(id, op);
-  bound.delete(id);
-  named.delete(id);
+/** The child `id` is cancelled when the code around the call `op` ends. */
+export function bindCall(run: Run, id: string, op: string): void {
+  run.code.ownedChildren.set(id, { kind: "call", op });
+}
+
+/** The child `id` is cancelled if the nearest `p.scope` around `scope` does not return. Without one, it continues. */
+export function bindSpawn(run: Run, id: string, scope: Scope | undefined): void {
+  const op = scope && spawnsOf(scope);
+  if (op === undefined) unbind(run, id);
+  else run.code.ownedChildren.set(id, { kind: "scope", op });
+}
+
+/** The child `id` has ended, or it continues whatever becomes of this run. */
+export function unbind({ code }: Run, id: string): void {
+  code.ownedChildren.delete(id);
+  code.keyedChildren.delete(id);
 }
 
 /** The code has given this child its key. */
-export function noteNamed({ named }: Run, id: string): void {
-  named.add(id);
+export function noteNamed(run: Run, id: string): void {
+  run.code.keyedChildren.add(id);
 }
 
 /** The children that the next commits cancel, and that another run may have started. */
-export function namedToCancel({ named, unstored }: Run): string[] {
-  return named.size === 0 ? [] : [...unstored.bound].filter((id) => named.has(id));
+export function namedToCancel(run: Run): string[] {
+  const { keyedChildren } = run.code;
+  return keyedChildren.size === 0 ? [] : [...run.unstored.bound].filter((id) => keyedChildren.has(id));
 }
 
 /** The worker has looked who has started one of {@link namedToCancel}. */
-export function noteOwner({ named, unstored, partialCommits }: Run, id: string, isForeign: boolean): void {
-  named.delete(id);
+export function noteOwner(run: Run, id: string, isForeign: boolean): void {
+  const { unstored } = run;
+  const { partialCommits } = run.commits;
+  run.code.keyedChildren.delete(id);
   if (!isForeign) return;
   unstored.bound.delete(id);
   for (const [at, partialCommit] of partialCommits.entries())
@@ -216,22 +221,21 @@ export function noteOwner({ named, unstored, partialCommits }: Run, id: string, 
 /** The body of a `p.scope` has returned in time: what it has spawned belongs to the code around it now. */
 export function passSpawns(run: Run, part: Scope): void {
   if (part.branch.cancellation.reason !== undefined) return;
-  for (const [id, op] of run.ownedChildren)
-    if (op === spawnsOf(part)) bind(run, id, part.parent && spawnsOf(part.parent));
+  for (const [id, { op }] of run.code.ownedChildren) if (op === spawnsOf(part)) bindSpawn(run, id, part.parent);
 }
 
 // ---- what is open
 
-export function isWaiting({ open, stopped }: Run, op: string): boolean {
-  return open.has(op) || stopped.has(op);
+export function isWaiting(run: Run, op: string): boolean {
+  return run.open.has(op) || run.code.stopped.has(op);
 }
 
 /** IDs of the processes whose results the open operations await, if those go on without their caller. */
-export function callsOf({ open, ownedChildren: bound }: Run, prefix = ""): { readonly calls?: string[] } {
-  const calls = [...open.values()].flatMap((one) => {
+export function callsOf(run: Run, prefix = ""): { readonly calls?: string[] } {
+  const calls = [...run.open.values()].flatMap((one) => {
     const chan = one.kind === "select" && one.op.startsWith(prefix) && onlyReceive(one);
     const id = chan && ownerOf(String(chan));
-    return id && chan === resultChannel(id) && !bound.has(id) ? [id] : [];
+    return id && chan === resultChannel(id) && !run.code.ownedChildren.has(id) ? [id] : [];
   });
   return calls.length > 0 ? { calls } : {};
 }
@@ -240,11 +244,11 @@ export function callsOf({ open, ownedChildren: bound }: Run, prefix = ""): { rea
 
 /** Takes the operation that an entry answers. Undefined if the code does not wait for it. */
 export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
-  const open = run.open.get(entry.op) ?? run.stopped.get(entry.op);
+  const open = run.open.get(entry.op) ?? run.code.stopped.get(entry.op);
   if (open === undefined) return undefined;
   run.open.delete(entry.op);
-  run.stopped.delete(entry.op);
-  run.registered.delete(entry.op);
+  run.code.stopped.delete(entry.op);
+  run.selects.registered.delete(entry.op);
   notePlace(run, open, entry);
   // The cancellation has ended the step, or was told in the loop.
   const work = readAs(entry, "step", "loop");
@@ -265,10 +269,10 @@ export function refusalOf(
   const entry = run.journal.get(op);
   const wait = readAs(entry, "wait");
   if (entry === undefined || wait === undefined || (wait.refusal ?? error) === undefined) return undefined;
-  const sinceMs = entry.t ?? run.since.get(op) ?? run.clockMs;
+  const sinceMs = entry.t ?? run.notes.openedAt.get(op) ?? run.worker.clockMs;
   if (wait.refusal === undefined && error) {
-    run.journal.replace({ ...entry, t: sinceMs, refused: error });
-    run.unstored.mustCommit = run.needsNewWorker = true;
+    amendEntry(run, { ...entry, t: sinceMs, refused: error });
+    requireNewWorker(run);
   }
   return { sinceMs };
 }
@@ -284,7 +288,7 @@ export function dropRefusedValue({ journal }: Run, entry: JournalEntry): void {
 /** Ends a select before the service does, unless the code is about to get its result. */
 export function interruptSelect(run: Run, open: Open): boolean {
   const { op } = open;
-  if (!run.open.has(op) || run.arrived.has(op) || run.journal.get(op) !== undefined) return false;
+  if (!run.open.has(op) || run.selects.arrived.has(op) || run.journal.get(op) !== undefined) return false;
   noteLeft(run, open);
   run.open.delete(op);
   withdraw(run, op);
@@ -295,8 +299,9 @@ export function interruptSelect(run: Run, open: Open): boolean {
 /** Ends a select even if it has received a value. The run keeps that value for its next receive. */
 export function withdrawReceive(run: Run, open: Open): boolean {
   const { op } = open;
-  const result = run.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
-  if (result?.Op === caseOps.recv && result.Ok) run.arrived = new Set([...run.arrived].filter((one) => one !== op));
+  const result = run.selects.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+  if (result?.Op === caseOps.recv && result.Ok)
+    run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
   return interruptSelect(run, open);
 }
 
@@ -306,8 +311,9 @@ export function withdrawReceive(run: Run, open: Open): boolean {
  */
 export function withdrawLoser(run: Run, open: Open, next: string): boolean {
   const { op } = open;
-  const { registered, journal, takeover } = run;
-  const hasGoneOn = registered.has(next) || journal.get(next) || takeover.received.some(({ Select }) => Select === op);
+  const { registered } = run.selects;
+  const hasGoneOn =
+    registered.has(next) || run.journal.get(next) || run.durable.takeover.received.some(({ Select }) => Select === op);
   // A worker up to 0.4 has left it open, so it may have a result that the code is to get.
   if (run.isReplay && registered.has(op) && !hasGoneOn) return false;
   return withdrawReceive(run, open);
@@ -334,7 +340,7 @@ export function interrupt(run: Run, error: Error): OperationAnswer[] {
 
 /** For code that is told of a cancellation once, and interrupts its operations by itself. Only loops of a replay wait for that. */
 export function leaveCancellationToCode(run: Run): OperationAnswer[] {
-  run.main.branch.cancellation.tellsLater = false;
+  run.code.main.branch.cancellation.tellsLater = false;
   const loops = [...run.open.values()].filter((open) => open.kind === "loop" && open.untilCancelled !== undefined);
   for (const { op } of loops) run.open.delete(op);
   return loops.map((open) => ({ open, entry: { op: open.op, is: open.is, value: null } }));
@@ -359,7 +365,7 @@ export function interruptOne(run: Run, open: Open, error: Error, returnsValue = 
 /** The next commit cancels this child. */
 export function cancelChild(run: Run, id: string): void {
   if (!isRecorded(run)) addName(run, "bound", id);
-  run.ownedChildren.delete(id);
+  run.code.ownedChildren.delete(id);
 }
 
 /** The run has failed: its selects are withdrawn, and its steps aborted. */
@@ -379,17 +385,17 @@ export function endOperation(run: Run, path: string): void {
     if (open.kind === "step") abortStep(run, open, new Failure(`${open.is} is not needed`, { code: "cancelled" }));
     leave(run, open);
   }
-  for (const op of run.places.keys()) if (op.startsWith(inside)) freePlace(run, op);
+  for (const op of run.code.places.keys()) if (op.startsWith(inside)) freePlace(run, op);
   cancelBound(run, inside, isRecorded(run));
 }
 
 /** Cancels the children that are bound to the operations with this prefix. @param isStored a replay only forgets them */
 export function cancelBound(run: Run, prefix: string, isStored = false): void {
-  for (const [id, op] of run.ownedChildren) {
+  for (const [id, { op }] of run.code.ownedChildren) {
     if (!op.startsWith(prefix)) continue;
-    if (isStored) run.named.delete(id);
+    if (isStored) run.code.keyedChildren.delete(id);
     else addName(run, "bound", id);
-    run.ownedChildren.delete(id);
+    run.code.ownedChildren.delete(id);
   }
 }
 
@@ -399,7 +405,7 @@ export function addName(run: Run, list: "bound" | "disowned", name: string): voi
   releaseEffects(run, (_, effect) => effect.kind === "spawn" && effect.spawn.id === name);
   makeRoom(run);
   run.unstored[list].add(name);
-  addLoad(run, name, true);
+  countInCommit(run, name, true);
 }
 
 /** @param isStopped its own code has not ended */
@@ -430,7 +436,7 @@ function* openIn({ open }: Run, prefix: string): Iterable<Open> {
 export function leave(run: Run, open: Open): void {
   noteLeft(run, open);
   run.open.delete(open.op);
-  run.stopped.set(open.op, open);
+  run.code.stopped.set(open.op, open);
   withdraw(run, open.op);
 }
 
@@ -447,11 +453,13 @@ function abortStep(run: Run, step: OpenStep, error: Error): void {
 }
 
 /** Removes the select of an operation. */
-export function withdraw({ retries, timers, ended, registered, unstored }: Run, op: string): void {
+export function withdraw(run: Run, op: string): void {
+  const { unstored } = run;
+  const { retries } = run.durable;
   const retry = retries.get(op);
   const select = retry === undefined ? op : retrySelect(op, retry.attempts);
   retries.delete(op);
-  ended.delete(op);
-  timers.delete(select);
-  if (registered.delete(select)) unstored.cancels.add(select);
+  run.durable.ended.delete(op);
+  run.selects.timers.delete(select);
+  if (run.selects.registered.delete(select)) unstored.cancels.add(select);
 }

@@ -29,7 +29,7 @@ const valueWeight = 6;
 
 /** Whether the next commit has room for this value too. */
 export function fits(run: Run, value: unknown): boolean {
-  return run.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= loadMax.weight;
+  return run.commits.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= loadMax.weight;
 }
 
 export function isFull({ unstored: { size: load } }: Run): boolean {
@@ -41,12 +41,12 @@ export function makeRoom(run: Run): void {
   if (run.origin.hasOneCommit || !isFull(run)) return;
   // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
   if (isBuiltIn(run.origin.workflow) && run.unstored.size.items < loadMax.items) return;
-  run.partialCommits.push(partialCommitOf(run));
+  run.commits.partialCommits.push(partialCommitOf(run));
   run.unstored.size = emptyCommitSize();
 }
 
 /** Counts an entry of the journal, or with `isItem` something for a list of the commit. */
-export function addLoad({ unstored: { size: load } }: Run, value: unknown, isItem = false): void {
+export function countInCommit({ unstored: { size: load } }: Run, value: unknown, isItem = false): void {
   load.unweighed.push(value);
   if (isItem) load.items += 1;
 }
@@ -55,14 +55,16 @@ export function addLoad({ unstored: { size: load } }: Run, value: unknown, isIte
  * Whether the lists of all portions fit into one commit. That commit can be smaller than a portion: a loop that starts a child
  * with its large carry has dropped the carry by then.
  */
-export function canJoinPartialCommits({ partialCommits, unstored }: Run): boolean {
+export function canJoinPartialCommits(run: Run): boolean {
+  const { unstored } = run;
   const items = partialCommitLists.reduce((sum, list) => sum + unstored[list].size, 0);
-  return partialCommits.length > 0 && items <= loadMax.items;
+  return run.commits.partialCommits.length > 0 && items <= loadMax.items;
 }
 
 /** The service has stored the first portion. */
-export function dropPartialCommit({ partialCommits, unstored }: Run): void {
-  const partialCommit = partialCommits.shift();
+export function dropPartialCommit(run: Run): void {
+  const { unstored } = run;
+  const partialCommit = run.commits.partialCommits.shift();
   for (const list of partialCommitLists) for (const key of partialCommit?.[list] ?? []) unstored[list].delete(key);
 }
 
@@ -79,12 +81,13 @@ function weigh(value: unknown): number {
 }
 
 function partialCommitOf(run: Run): PartialCommit {
-  const { unstored, partialCommits, open, registered } = run;
+  const { unstored } = run;
+  const { registered } = run.selects;
   const newKeys = (list: PartialCommitList) => {
-    const taken = partialCommits.reduce((sum, partialCommit) => sum + partialCommit[list].length, 0);
+    const taken = run.commits.partialCommits.reduce((sum, partialCommit) => sum + partialCommit[list].length, 0);
     return [...unstored[list].keys()].slice(taken);
   };
-  const received = [...run.takeover.received, ...unreadOf(run)];
+  const received = [...run.durable.takeover.received, ...unreadOf(run)];
   const partial = { selects: [...registered.keys()] };
   const { takes } = run.stored.data;
   const data = dataOf(run, []);
@@ -97,8 +100,8 @@ function partialCommitOf(run: Run): PartialCommit {
       minRelease: data.minRelease ?? "0.4",
     },
     registered: new Map(registered),
-    begun: [...open.atMostOnce]
-      .filter((step) => step.isAnnounced && !run.ended.has(step.op))
+    begun: [...run.open.atMostOnce]
+      .filter((step) => step.isAnnounced && !run.durable.ended.has(step.op))
       .map((step) => lostEntry(step)),
     ended: newKeys("ended"),
     effects: newKeys("effects"),
@@ -110,10 +113,10 @@ function partialCommitOf(run: Run): PartialCommit {
 
 /** Results that are still to come in this delivery, for selects that a replay of the portion no longer asks for. */
 function unreadOf(run: Run): ResultOut[] {
-  return run.agenda.flatMap((task) => {
+  return run.code.agenda.flatMap((task) => {
     if (task.kind !== "result") return [];
     const { Select, Op, Ok } = task.result;
     const isWithdrawn = run.unstored.cancels.has(Select) && !run.unstored.handled.has(Select);
-    return Op === caseOps.recv && Ok && (isWithdrawn || run.takeover.isLeft(Select)) ? [task.result] : [];
+    return Op === caseOps.recv && Ok && (isWithdrawn || run.durable.takeover.isLeft(Select)) ? [task.result] : [];
   });
 }

@@ -13,6 +13,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { readAs } from "../../runs/format/format.js";
 import type { CaseBody, PatchBody, SelectBody } from "../../protocol/requests.js";
 import { placeName, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import { noteFreedPlace } from "./changes.js";
 import type { Open } from "./open.js";
 import type { HeldPlace, Run } from "./run.js";
 
@@ -31,25 +32,28 @@ export function withPlaceName(op: string, cases: readonly CaseBody[]): readonly 
 }
 
 /** The code gets the answer of an operation, which may be a take. */
-export function notePlace({ places, isReplay, stored }: Run, open: Open, entry: JournalEntry): void {
+export function notePlace(run: Run, open: Open, entry: JournalEntry): void {
+  const { isReplay, stored } = run;
   const take = open.kind === "select" ? open.cases[readAs(entry, "wait")?.case ?? -1] : undefined;
   if (take === undefined || !isTake(take)) return;
   const known = isReplay ? stored.data.takes?.[open.op] : "held";
-  places.set(open.op, { take, phase: known === "held" ? "new" : known === "spent" ? known : "lost" });
+  run.code.places.set(open.op, { take, phase: known === "held" ? "new" : known === "spent" ? known : "lost" });
 }
 
 /** The next commit gives back the place of the select `op`, if the code still holds it. */
-export function freePlace({ places, registered, stored, unstored }: Run, op: string): void {
+export function freePlace(run: Run, op: string): void {
+  const { stored, unstored } = run;
+  const { places } = run.code;
   const phase = places.get(op)?.phase;
   if (!places.delete(op) || stored.data.takes?.[op] === undefined) return;
-  unstored.mustCommit = true;
+  noteFreedPlace(run);
   if (phase === "new" || phase === "used") unstored.spent.add(op);
-  if (phase === "lost" && registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
+  if (phase === "lost" && run.selects.registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
 }
 
 /** An item of a map has ended. Its places end too, except those of the threads that it has left running. */
 export function freePlacesOfItem(run: Run, item: string): void {
-  for (const op of run.places.keys()) {
+  for (const op of run.code.places.keys()) {
     if (!op.startsWith(`${item}.`)) continue;
     const branch = op.slice(0, op.lastIndexOf(".") + 1);
     const isInUse = branch !== `${item}.` && [...run.open.values()].some((open) => open.op.startsWith(branch));
@@ -57,17 +61,18 @@ export function freePlacesOfItem(run: Run, item: string): void {
   }
 }
 
-export function hasPlace({ places }: Run, phase: HeldPlace["phase"]): boolean {
+export function hasPlace(run: Run, phase: HeldPlace["phase"]): boolean {
+  const { places } = run.code;
   return places.size > 0 && [...places.values()].some((place) => place.phase === phase);
 }
 
 /** A step begins. */
-export function usePlaces({ places }: Run): void {
-  for (const place of places.values()) if (place.phase === "new") place.phase = "used";
+export function usePlaces(run: Run): void {
+  for (const place of run.code.places.values()) if (place.phase === "new") place.phase = "used";
 }
 
-export function regainPlace({ places }: Run, op: string): void {
-  const place = places.get(op);
+export function regainPlace(run: Run, op: string): void {
+  const place = run.code.places.get(op);
   if (place?.phase === "lost") place.phase = "new";
 }
 
@@ -76,11 +81,11 @@ export function regainPlace({ places }: Run, op: string): void {
  * @param isBeforeStep a step begins only after the answer to this commit, so the rates must not count a new place yet
  */
 export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: boolean): Takes | undefined {
-  if (!run.needsNewWorker) return undefined;
+  if (!run.durable.needsNewWorker) return undefined;
   const takes: Record<string, Takes[string]> = {};
   for (const op of Object.keys(run.stored.data.takes ?? {})) if (run.open.has(op)) takes[op] = "asked";
   for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";
-  for (const [op, { phase }] of run.places)
+  for (const [op, { phase }] of run.code.places)
     takes[op] = phase === "lost" ? "asked" : phase === "new" && isBeforeStep ? "held" : "spent";
   return Object.keys(takes).length > 0 ? takes : undefined;
 }
@@ -105,6 +110,6 @@ export function withPlaces<Body extends Pick<PatchBody, "Spend" | "Free">>(
 }
 
 /** The service has stored a commit. */
-export function notePlacesStored({ places, stored }: Run): void {
-  for (const [op, place] of places) if (stored.data.takes?.[op] === "spent") place.phase = "spent";
+export function notePlacesStored(run: Run): void {
+  for (const [op, place] of run.code.places) if (run.stored.data.takes?.[op] === "spent") place.phase = "spent";
 }

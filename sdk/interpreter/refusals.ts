@@ -88,8 +88,8 @@ export function doubtfulRefusal(error: unknown): SlctError | undefined {
 }
 
 /** The same for two commits of a run if its code has got no further between them. */
-export function placeOf({ journal, loops }: Run): string {
-  return fingerprint([journal.entries.length, ...Array.from(loops.values(), ({ n }) => n)].join());
+export function placeOf(run: Run): string {
+  return fingerprint([run.journal.entries.length, ...Array.from(run.durable.loops.values(), ({ n }) => n)].join());
 }
 
 export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
@@ -104,7 +104,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
       if (lost) return rewind(run, { ended: [...run.unstored.ended.values(), lost] });
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
-      return commit.mustEnd && !run.refusals.isTold
+      return commit.mustEnd && !run.commits.refusals.isTold
         ? rewind(run, { error: writeError(error) })
         : { kind: "pause", error };
     }
@@ -200,9 +200,9 @@ function rewind(
     migrating: undefined,
     move: moveOf(run),
     mayHaveBegun: undefined,
-    selectCount: run.selectCount,
-    skewMs: run.skewMs,
-    refusals: { ...run.refusals, isTold: run.refusals.isTold || rest.error !== undefined },
+    selectCount: run.selects.selectCount,
+    skewMs: run.worker.skewMs,
+    refusals: { ...run.commits.refusals, isTold: run.commits.refusals.isTold || rest.error !== undefined },
   };
   return { kind: "rewind", rewind: { origin, results: run.unstored.results, ...rest } };
 }
@@ -216,7 +216,7 @@ function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored
   if (run.unstored.ended.size === 0) return data;
   const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
   // No worker that has the run in memory must continue without them.
-  return { ...data, turn: run.turns + 1, ended: [...ended.values()] };
+  return { ...data, turn: run.commits.turns + 1, ended: [...ended.values()] };
 }
 
 /** Why a worker leaves a run with attempts whose end is not stored. */
@@ -233,14 +233,15 @@ const smallResultMax = 64 * 1024;
 export function rescueOf(run: Run, loss: Loss): Request {
   const data = rescuedData(run, loss);
   // Published values may be why the last commit was too much.
-  if (run.refusals.isTooMuch) return plainRequestOf(new Map(), data);
+  if (run.commits.refusals.isTooMuch) return plainRequestOf(new Map(), data);
   const { published, streams, lastAttempt = 0, publishing } = loss.outgoing;
   return plainRequestOf(published, streams ? { ...data, streams, lastAttempt, publishing } : data);
 }
 
 /** Whether the code has met a bug after an operation, which a `finally` may have asked for: see way-out.ts. */
 export function hasThrownBug(run: Run): boolean {
-  const { phase, given, origin, stored, unstored } = run;
+  const { phase, origin, stored, unstored } = run;
+  const { given } = run.code;
   // A run that was started by its name stays free for the next version, as long as it has done nothing.
   const isUntouched = origin.isPinned && stored.data === origin.data && unstored.ended.size === 0;
   if (phase.is !== "broken" || phase.error.code !== "bug" || isUntouched || moveOf(run)) return false;
@@ -263,13 +264,13 @@ export function withGiven(run: Run, stored: RunningData): { data: RunningData; a
     ...(keepsDates(run) && { keepsDates: true as const }),
     begun: begun.filter(({ op }) => !ops.has(op)),
     ended: ended.filter(({ op }) => !ops.has(op)),
-    received: run.takeover.received,
+    received: run.durable.takeover.received,
   };
   return { data, added };
 }
 
 export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
-  const { isTooMuch } = run.refusals;
+  const { isTooMuch } = run.commits.refusals;
   const results = [...run.unstored.ended.values()].filter((entry) => !isTooMuch || bytesOf(entry) <= smallResultMax);
   const data = withEnded(run, results);
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
@@ -284,7 +285,7 @@ export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
   return {
     ...data,
     ...threw,
-    turn: run.turns + 1,
+    turn: run.commits.turns + 1,
     ended: [...ended.values()],
     moreRetries: undefined,
     ...packRetries(retries),

@@ -21,7 +21,7 @@ import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "
 import { callerEndedReason } from "../../runs/format/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../runs/format/run.js";
 import { newStates, withTake, type Spawn } from "../values/start.js";
-import type { Effect, Vars } from "./run.js";
+import type { ChildOwner, Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";
 
 export interface Request {
@@ -71,8 +71,8 @@ export interface Setting {
   /** That of the state. The runs that it starts get it too. */
   readonly callback?: CallbackBody | null | undefined;
   readonly notices?: LimitNotices | undefined;
-  /** The children that end with an operation of the run, with that operation. */
-  readonly bound?: ReadonlyMap<string, string> | undefined;
+  /** The children that end with a part of the run, by their IDs. */
+  readonly ownedChildren?: ReadonlyMap<string, ChildOwner> | undefined;
   /** That of the state, if it is an object. */
   readonly atEnd?: readonly CloseItem[] | undefined;
   /** The cluster has limits in its engine. */
@@ -179,10 +179,9 @@ function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): 
 function startedBy(
   id: string,
   effects: readonly Effect[],
-  { callback, bound, hasTakes = false }: Setting,
+  { callback, ownedChildren, hasTakes = false }: Setting,
 ): SpawnBody[] {
-  // A task that was only spawned is bound to a scope, whose name does not end with a number.
-  const isCalledTask = (spawn: Spawn) => spawn.data.task && /\d$/.test(bound?.get(spawn.id) ?? "");
+  const isCalledTask = (spawn: Spawn) => spawn.data.task && ownedChildren?.get(spawn.id)?.kind === "call";
   const withCaller = (spawn: Spawn) => (isCalledTask(spawn) ? Object.assign({}, spawn, { caller: id }) : spawn);
   const spawns = effects.flatMap((effect) =>
     effect.kind === "spawn" ? [withCaller(withTake(effect.spawn, hasTakes))] : [],

@@ -25,7 +25,7 @@ import type {
 import { codeOf, type SlctError } from "../values/errors.js";
 import type { Spawn } from "../values/start.js";
 import { Cancellation } from "./cancellation.js";
-import { Journal } from "./journal.js";
+import { Journal, type JournalView } from "./journal.js";
 import { OpenOperations, type Open, type OpenStep } from "./open.js";
 import { newScope, type Scope, type TurnTime } from "./scope.js";
 import type { Spill } from "./spill.js";
@@ -60,119 +60,164 @@ export interface Clock {
   readonly waitedMs: number;
 }
 
+/** One run of a workflow. Most members are in groups, by what becomes of them in a commit or a crash. */
 export interface Run {
+  /** What the run was restored from. It never changes. */
   readonly origin: Origin;
   phase: Phase;
-  /** The code gets what its journal has. */
+  /** True while the code gets the entries of the stored journal. */
   isReplay: boolean;
-  /** The code has ended in its replay, before it got this answer of the journal. */
-  unreplayed: JournalEntry | undefined;
-  /** What has arrived and is not dealt with, in order. */
+  /** The data of `origin`, with the input as its schema has accepted it. */
+  data: RunningData;
+  /** Only `appendEntry` in append.ts adds entries. */
+  readonly journal: JournalView;
+  /** The operations that the code has asked for, and that have no answer yet. */
+  readonly open: OpenOperations;
+  /** `p.vars` and `p.headers`. The code changes these two objects itself. */
+  readonly vars: Record<string, Json>;
+  readonly headers: ProcessHeaders;
+  /** Set if the code executes only to show which operations it asks for: see complete-retry.ts. */
+  readonly probe: Probe | undefined;
+
+  /** How far the code has got. No commit stores this: after a crash, the replay builds it again. */
+  readonly code: CodeState;
+  /** What the run needs for its compensations and its end. The replay builds this again too. */
+  readonly ending: EndingState;
+  /** What each commit writes into `Data` besides the journal, because a replay cannot find it out. */
+  readonly durable: DurableState;
+  /** What the run knows of the selects of its state. */
+  readonly selects: SelectState;
+  /** What the service has. After a refused commit, the code executes again from here. */
+  stored: Snapshot;
+  /** What has changed since the last commit. */
+  unstored: Changes;
+  readonly commits: CommitState;
+  /** What the run notes for its timeline and for the log of the worker: see notes.ts. */
+  readonly notes: NoteState;
+  readonly worker: WorkerTime;
+}
+
+export interface CodeState {
+  /** The scope of the workflow's main function. */
+  readonly main: Scope;
+  /** What has arrived for the code and is not dealt with yet, in order. */
   readonly agenda: AgendaItem[];
-  /** Selects with a result that the code is about to get. */
-  arrived: ReadonlySet<string>;
+  /** The entry with which the current turn began. */
+  given: JournalEntry | undefined;
+  /** If the code has ended during its replay: the first answer of the journal that it did not get. */
+  unreplayed: JournalEntry | undefined;
   clock: Clock;
   /** The iteration whose body is being called. That code may read the clock of an outer `p`. */
   entering: Scope | undefined;
   /** How many results the code has got, and the epoch of the last one: see epochs.ts. */
-  results: number;
+  resultCount: number;
   epoch: Epoch;
-
-  readonly main: Scope;
-  /** Operations that have no answer yet. */
-  readonly open: OpenOperations;
-  /** It has had more open waits than a state has selects. */
-  isWide: boolean;
-  /** See {@link RunningData.minRelease}. */
-  needsNewWorker: boolean;
-  /** Its `minRelease` is 0.5. */
-  excludesOlderWorkers: boolean;
-  /** See {@link RunningData.aborted}. By operation. */
-  readonly aborted: Map<string, AbortedStep>;
-  /** The code has begun work after it was told of the interruption of the run. */
-  hasCleanedUp: boolean;
-  /** Operations of threads that have stopped. Only the journal of a worker that let them go on has their answers. */
+  /** The operations of branches that have stopped. An old journal may still have answers for them. */
   readonly stopped: Map<string, Open>;
-  /** IDs of called processes that are cancelled when their caller or its iteration ends, with the operation of the call. */
-  readonly ownedChildren: Map<string, string>;
-  /** IDs of the children with a key from the code that it may still cancel. Another run may have started them. */
-  readonly named: Set<string>;
-  /** IDs of the promises and children of iterations that run, by operation. */
-  readonly used: Map<string, string>;
+  /** The children that are cancelled when a part of this run ends, by their IDs. */
+  readonly ownedChildren: Map<string, ChildOwner>;
+  /** The IDs of the children whose key the code has chosen, and that it may still cancel. Another run may own them. */
+  readonly keyedChildren: Set<string>;
+  /** The IDs of the promises, children and replies that running iterations have made, by operation. */
+  readonly madeInLoops: Map<string, string>;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
   readonly places: Map<string, HeldPlace>;
   /** Effects that wait for a lost place, by operation: see lost-places.ts. */
   readonly postponed: Map<string, { readonly entry: JournalEntry; readonly effect: Effect }>;
-  /** For the mark `undo`: see `wentOn` of {@link JournalEntry}. */
-  readonly endedAfterFailure: string[];
-  /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */
-  keeps: "all" | "timeline" | "nothing";
-  /** The turn of a compensation: see compensation.ts. */
-  compensationTurn: CompensationTurn | undefined;
-  /** A compensation has failed. */
-  owed: Owed | undefined;
-  /** The code has something to undo. */
-  hasDeferred: boolean;
-  /** The entry with which this turn began, and the children after whose results the code has called `p.defer`. */
-  given: JournalEntry | undefined;
-  readonly undoes: Set<string>;
-  /** See {@link RunningData.refusedValue}. */
-  hasRefusedValue: boolean;
-  /** Only while a retry is completed: see complete-retry.ts. */
-  readonly probe: Probe | undefined;
+  /** The values that branches have received and not finished with, while they are being stopped: see unused.ts. */
+  readonly heldValues: Map<string, HeldValue>;
+  /** The selects whose turns have changed the variables. `before` is the JSON of the variables before this turn. */
+  readonly varChanges: { readonly selects: Set<string>; before?: string | undefined };
+  /** A step leaves this list when the code asks for it. */
+  readonly mayHaveBegun: MayHaveBegun;
+}
 
-  /** That of `origin`, with the input as its schema has accepted it. */
-  data: RunningData;
-  readonly vars: Record<string, Json>;
-  readonly headers: ProcessHeaders;
-  readonly journal: Journal;
+/** The part of a run with which a child ends: its `p.call`, or the `p.scope` in which it was spawned. */
+export interface ChildOwner {
+  readonly kind: "call" | "scope";
+  /** The child is cancelled when an operation ends whose name is a prefix of this one. */
+  readonly op: string;
+}
+
+export interface EndingState {
+  /** The code has registered a compensation with `p.defer`. */
+  hasDeferred: boolean;
+  /** The code has begun work after it was told of the interruption of the run. */
+  hasCleanedUp: boolean;
+  /** The operations of protected scopes that have ended after the failure. See `wentOn` of {@link JournalEntry}. */
+  readonly endedAfterFailure: string[];
+  /** The IDs of the children after whose results the code has called `p.defer`. */
+  readonly compensatedChildren: Set<string>;
+  /** The compensation that executes now: see compensation.ts. */
+  compensationTurn: CompensationTurn | undefined;
+  /** The first compensation that has failed. */
+  owed: Owed | undefined;
+  /** What the end of the run keeps. With `timeline` it cannot be retried, because its code compensates by itself. */
+  keeps: "all" | "timeline" | "nothing";
+}
+
+export interface DurableState {
+  /** The running loops, by operation. */
+  readonly loops: Map<string, LoopFrame>;
+  /** The failed steps that will be tried again, by operation. */
+  readonly retries: Map<string, StepRetry>;
+  /** The results of steps that the code has not got yet, by operation. */
+  readonly ended: Map<string, JournalEntry>;
+  /** See {@link RunningData.aborted}. By operation. */
+  readonly aborted: Map<string, AbortedStep>;
   /** Where `p.since` is false: see since.ts. */
   older: readonly OlderWay[];
-  /** Running loops, by operation. */
-  readonly loops: Map<string, LoopFrame>;
-  /** Failed steps that will be tried again, by operation. */
-  readonly retries: Map<string, StepRetry>;
-  /** Their timers that the service does not have, by ID of the select. */
-  readonly timers: Map<string, Timer>;
-  /** Results of steps that the code has not got yet, by operation. */
-  readonly ended: Map<string, JournalEntry>;
-  /** Labels of the open selects that the service has, by ID. */
-  readonly registered: Map<string, string>;
-  readonly selectCount: SelectCount;
-  /** The steps among them go when the code asks for them. */
-  readonly mayHaveBegun: MayHaveBegun;
-  /** Results for the code of an earlier version, and for threads that have stopped. */
+  /** Results that came for the code of an earlier version, or for branches that have stopped. */
   readonly takeover: Takeover;
-  /** A branch that is being stopped may hold a value: see unused.ts. */
-  readonly held: Map<string, HeldValue>;
-  /** The selects whose turns have changed the variables, and the JSON of those before the turn of `given`. */
-  readonly varChanges: { readonly selects: Set<string>; before?: string | undefined };
   /** See {@link RunningData.unfinished}. */
   unfinished: readonly ResultOut[];
-  /** For the log of the worker. The runner takes them. */
-  readonly warnings: Set<string>;
   /** See {@link RunningData.addsCases}. */
   addsCases: boolean;
+  /** See {@link RunningData.refusedValue}. */
+  hasRefusedValue: boolean;
+  /** These two flags give {@link RunningData.minRelease}. Only changes.ts sets them. */
+  readonly needsNewWorker: boolean;
+  readonly excludesOlderWorkers: boolean;
+}
 
-  /** The clock of the worker when the code last got something, and what it lacks to the time of the log. */
-  clockMs: number;
-  skewMs: number;
+export interface SelectState {
+  /** The labels of the open selects that the service has, by ID. */
+  readonly registered: Map<string, string>;
+  /** The timers of failed steps that the service does not have yet, by the ID of their select. */
+  readonly timers: Map<string, Timer>;
+  /** The selects with a result that the code is about to get. */
+  arrived: ReadonlySet<string>;
+  readonly selectCount: SelectCount;
+  /** The run has had more open waits than a state can have selects, so some wait in a queue: see selects.ts. */
+  isWide: boolean;
+}
 
-  // ---- only for the timeline: notes.ts
-  /** When the code reached its open selects, by operation. */
-  readonly since: Map<string, number>;
-  readonly maps: Map<string, OpenMap>;
-  past: Past | undefined;
-  names: readonly string[] | undefined;
-
-  /** How often the run was put back. Shows whether it is as new as a stored state. */
+export interface CommitState {
+  /** The number of the run's commits, stored as `turn`. It shows whether a run in memory is as new as its state. */
   turns: number;
-  /** What the service has. After a refusal the code runs again from here. */
-  stored: Snapshot;
-  unstored: Changes;
   refusals: RefusalState;
-  /** The first of these changes, if they are too many for one commit: see partial-commits.ts. */
+  /** The first parts of the unstored changes, if those are too many for one commit: see partial-commits.ts. */
   readonly partialCommits: PartialCommit[];
+}
+
+export interface NoteState {
+  /** When the code reached each of its open selects, by operation. */
+  readonly openedAt: Map<string, number>;
+  /** The maps whose counts the timeline shows, by operation. */
+  readonly maps: Map<string, OpenMap>;
+  /** What the timeline still shows of the entries that the journal has dropped. */
+  past: Past | undefined;
+  /** The names of the inboxes whose channels do not show them. */
+  inboxNames: readonly string[] | undefined;
+  /** The runner writes these to the log of the worker after each turn. */
+  readonly warnings: Set<string>;
+}
+
+export interface WorkerTime {
+  /** The clock of the worker when the code last got something. */
+  clockMs: number;
+  /** What must be added to that clock to get the time of the log. */
+  skewMs: number;
 }
 
 /** What has come of the refusals since the last commit was stored. */
@@ -342,8 +387,8 @@ export interface Changes {
   readonly disowned: Set<string>;
   /** Takes whose places the code has freed before the rates have counted them. */
   readonly spent: Set<string>;
-  /** Something else must be stored before a step begins. */
-  mustCommit: boolean;
+  /** Something that these lists do not show must be stored before a step begins. Only changes.ts sets it. */
+  readonly mustCommit: boolean;
   /** Of those behind the last portion. */
   size: CommitSize;
 }
@@ -388,73 +433,82 @@ export interface Probe {
 /** A run whose code has not begun. It has its journal to replay. */
 export function newRun(origin: Origin): Run {
   const { data, vars, registered, left } = origin;
+  // Without a commit, another worker could choose another version after a crash, and give its steps the same keys.
+  const mustCommit = origin.isPinned === true || (left !== undefined && left.size > 0);
   const run: Run = {
     origin,
     phase: { is: "new" },
     isReplay: true,
-    unreplayed: undefined,
-    agenda: [{ kind: "replay", at: 0 }],
-    arrived: new Set(),
-    clock: { turn: { now: 0 }, latestMs: 0, waitedMs: 0 },
-    entering: undefined,
-    results: 0,
-    epoch: {},
-    main: newScope("", new Cancellation().newBranch()),
-    open: new OpenOperations(),
-    isWide: false,
-    needsNewWorker: data.minRelease !== undefined,
-    excludesOlderWorkers: data.minRelease === "0.5",
-    aborted: new Map(data.aborted?.map((step) => [step.op, step])),
-    hasCleanedUp: false,
-    stopped: new Map(),
-    ownedChildren: new Map(),
-    named: new Set(),
-    used: new Map(),
-    places: new Map(),
-    postponed: new Map(),
-    endedAfterFailure: [],
-    keeps: "all",
-    hasDeferred: false,
-    given: undefined,
-    undoes: new Set(),
-    compensationTurn: undefined,
-    owed: undefined,
-    hasRefusedValue: data.refusedValue ?? false,
-    probe: origin.isProbe && newProbe(),
     data,
+    journal: new Journal(data.journal, factsOf(data).isApart ?? false),
+    open: new OpenOperations(),
     vars: {},
     headers: { ...data.headers },
-    journal: new Journal(data.journal, factsOf(data).isApart ?? false),
-    older: data.older ?? [],
-    loops: new Map(Object.entries(data.loops ?? {})),
-    retries: unpackRetries(data),
-    timers: new Map(),
-    ended: new Map(data.ended?.map((entry) => [entry.op, entry])),
-    registered: new Map(registered),
-    selectCount: origin.selectCount ?? { count: registered.size, delivered: 0 },
-    mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
-    takeover: new Takeover(left, data.received),
-    held: new Map(),
-    varChanges: { selects: new Set() },
-    unfinished: data.unfinished ?? [],
-    warnings: new Set(),
-    addsCases: data.addsCases ?? false,
-    clockMs: 0,
-    skewMs: origin.skewMs ?? 0,
-    since: sinceOf(data),
-    names: data.names,
-    maps: new Map(),
-    past: data.past,
-    turns: data.turn,
+    probe: origin.isProbe && newProbe(),
+    code: newCodeState(origin),
+    ending: {
+      hasDeferred: false,
+      hasCleanedUp: false,
+      endedAfterFailure: [],
+      compensatedChildren: new Set(),
+      compensationTurn: undefined,
+      owed: undefined,
+      keeps: "all",
+    },
+    durable: durableStateOf(origin),
+    selects: {
+      registered: new Map(registered),
+      timers: new Map(),
+      arrived: new Set(),
+      selectCount: origin.selectCount ?? { count: registered.size, delivered: 0 },
+      isWide: false,
+    },
     stored: { data, vars, registered, spill: origin.spill },
-    unstored: noChanges(),
-    refusals: origin.refusals ?? noRefusals,
-    partialCommits: [],
+    unstored: noChanges(mustCommit),
+    commits: { turns: data.turn, refusals: origin.refusals ?? noRefusals, partialCommits: [] },
+    notes: { openedAt: sinceOf(data), maps: new Map(), past: data.past, inboxNames: data.names, warnings: new Set() },
+    worker: { clockMs: 0, skewMs: origin.skewMs ?? 0 },
   };
-  // After a crash another worker could choose another version, whose steps would get the same idempotency keys.
-  if (origin.isPinned) run.unstored.mustCommit = true;
   if (left) withdrawLeft(run, left);
   return run;
+}
+
+function newCodeState({ mayHaveBegun }: Origin): CodeState {
+  return {
+    main: newScope("", new Cancellation().newBranch()),
+    agenda: [{ kind: "replay", at: 0 }],
+    given: undefined,
+    unreplayed: undefined,
+    clock: { turn: { now: 0 }, latestMs: 0, waitedMs: 0 },
+    entering: undefined,
+    resultCount: 0,
+    epoch: {},
+    stopped: new Map(),
+    ownedChildren: new Map(),
+    keyedChildren: new Set(),
+    madeInLoops: new Map(),
+    places: new Map(),
+    postponed: new Map(),
+    heldValues: new Map(),
+    varChanges: { selects: new Set() },
+    mayHaveBegun: { steps: new Map(mayHaveBegun?.steps), next: mayHaveBegun?.next ?? [] },
+  };
+}
+
+function durableStateOf({ data, left }: Origin): DurableState {
+  return {
+    loops: new Map(Object.entries(data.loops ?? {})),
+    retries: unpackRetries(data),
+    ended: new Map(data.ended?.map((entry) => [entry.op, entry])),
+    aborted: new Map(data.aborted?.map((step) => [step.op, step])),
+    older: data.older ?? [],
+    takeover: new Takeover(left, data.received),
+    unfinished: data.unfinished ?? [],
+    addsCases: data.addsCases ?? false,
+    hasRefusedValue: data.refusedValue ?? false,
+    needsNewWorker: data.minRelease !== undefined,
+    excludesOlderWorkers: data.minRelease === "0.5",
+  };
 }
 
 function newProbe(): Probe {
@@ -468,16 +522,16 @@ function newProbe(): Probe {
   };
 }
 
-function withdrawLeft({ unstored, registered }: Run, left: Left): void {
+function withdrawLeft(run: Run, left: Left): void {
+  const { unstored } = run;
   for (const [id, { select }] of left) {
-    unstored.mustCommit = true;
-    if (select.Result !== undefined || !registered.delete(id)) continue;
+    if (select.Result !== undefined || !run.selects.registered.delete(id)) continue;
     unstored.cancels.add(id);
     unstored.interrupted.add(id);
   }
 }
 
-export function noChanges(): Changes {
+export function noChanges(mustCommit = false): Changes {
   return {
     results: [],
     given: [],
@@ -489,7 +543,7 @@ export function noChanges(): Changes {
     bound: new Set(),
     disowned: new Set(),
     spent: new Set(),
-    mustCommit: false,
+    mustCommit,
     size: emptyCommitSize(),
   };
 }
@@ -504,8 +558,8 @@ export function isRecorded({ isReplay, origin }: Run): boolean {
 }
 
 /** Changes with each commit, and with each step that ends. */
-export function progressOf({ turns, unstored }: Run): string {
-  return `${turns}.${unstored.ended.size}`;
+export function progressOf(run: Run): string {
+  return `${run.commits.turns}.${run.unstored.ended.size}`;
 }
 
 export function isOver({ phase }: Run): boolean {
@@ -526,8 +580,8 @@ export function thrownBy({ phase }: Run): readonly string[] | undefined {
 }
 
 /** The cancellation of the run, or the end of its time. */
-export function interruptionOf({ main }: Run): Error | undefined {
-  return main.branch.cancellation.reason;
+export function interruptionOf(run: Run): Error | undefined {
+  return run.code.main.branch.cancellation.reason;
 }
 
 export function isCancelled(run: Run): boolean {

@@ -27,7 +27,7 @@ export interface Scope {
   /** It numbers the items of a `p.map`. */
   isMap?: true;
   /** Of an iteration: the number of results that the code had got when it began, and the epoch and the time of that turn. */
-  begun?: { readonly results: number; readonly epoch: Epoch; readonly time: TurnTime };
+  begun?: { readonly resultCount: number; readonly epoch: Epoch; readonly time: TurnTime };
 }
 
 /** See clock.ts. */
@@ -48,9 +48,9 @@ export function beginPart(scope: Scope): void {
 }
 
 /** The begin of the innermost iteration around `scope` that has begun in this turn. */
-export function begunNow({ results }: { readonly results: number }, scope: Scope): Scope["begun"] {
+export function begunNow({ resultCount }: { readonly resultCount: number }, scope: Scope): Scope["begun"] {
   for (let around: Scope | undefined = scope; around?.inLoop; around = around.parent)
-    if (around.begun?.results === results) return around.begun;
+    if (around.begun?.resultCount === resultCount) return around.begun;
   return undefined;
 }
 

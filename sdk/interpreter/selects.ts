@@ -42,7 +42,8 @@ type Room = Record<"retakes" | "waits" | "timers" | "calls", number>;
 
 /** How many of each queue fit into the next commit. */
 function roomOf(run: Run, queues: Queues, keepsLock: boolean): Room {
-  const { open, timers, selectCount, isWide, unstored } = run;
+  const { unstored } = run;
+  const { timers, selectCount, isWide } = run.selects;
   const { newWaits, newCalls } = queues;
   const stored = selectCount.count - unstored.cancels.size - (keepsLock ? 0 : selectCount.delivered);
   const retakes = Math.max(0, Math.min(queues.retakes.length, selectsMax - stored));
@@ -53,7 +54,7 @@ function roomOf(run: Run, queues: Queues, keepsLock: boolean): Room {
   // One timer always may, or a run with many long waits would never try its steps again.
   const roomForTimers = Math.min(Math.max(filledByTimersMax - used - waits, 1), selectsMax - used - waits);
   const due = within(timers.size, roomForTimers);
-  const roomForCalls = Math.min(watchedCallsMax - open.watchedCalls.size, selectsMax - used - waits - due);
+  const roomForCalls = Math.min(watchedCallsMax - run.open.watchedCalls.size, selectsMax - used - waits - due);
   return { retakes, waits, timers: due, calls: within(newCalls.size, roomForCalls) };
 }
 
@@ -64,13 +65,19 @@ export function hasSelectsToAdd(run: Run): boolean {
 }
 
 /** Whether selects wait for room that a put-back would make, with a result that brings the run back at once. */
-export function needsCommit({ open, timers, selectCount, registered }: Run): boolean {
-  const hasQueue = open.newWaits.size + timers.size + open.newCalls.size > 0;
-  return hasQueue && selectCount.count >= selectsMax && selectCount.count > registered.size + selectCount.delivered;
+export function needsCommit(run: Run): boolean {
+  const { open } = run;
+  const { selectCount } = run.selects;
+  const hasQueue = open.newWaits.size + run.selects.timers.size + open.newCalls.size > 0;
+  return (
+    hasQueue &&
+    selectCount.count >= selectsMax &&
+    selectCount.count > run.selects.registered.size + selectCount.delivered
+  );
 }
 
 export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
-  const { timers } = run;
+  const { timers } = run.selects;
   const queues = queuesOf(run);
   const room = roomOf(run, queues, keepsLock);
   const isShort = room.timers > 0 && room.timers < timers.size;
@@ -86,26 +93,28 @@ export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
 /** The new selects that a result of an earlier version, or of a thread that has stopped, may be for. */
 export function newSelects(run: Run): SelectBody[] {
   const { newWaits, newCalls } = run.open;
-  const selects = [...newWaits, ...first(newCalls, run.takeover.hasLeftSelects ? Infinity : 0)];
+  const selects = [...newWaits, ...first(newCalls, run.durable.takeover.hasLeftSelects ? Infinity : 0)];
   return selects.map((one) => bodyOf(run, one));
 }
 
-function timerSelect({ retries, turns }: Run, ID: string, { time, turn, dueAt }: Timer): SelectBody {
-  const isExact = turn === turns && retries.size <= exactTimersMax;
+function timerSelect(run: Run, ID: string, { time, turn, dueAt }: Timer): SelectBody {
+  const { turns } = run.commits;
+  const isExact = turn === turns && run.durable.retries.size <= exactTimersMax;
   return { ID, Cases: [{ Op: caseOps.time, ...(isExact ? time : { At: wholeSecond(dueAt) }) }] };
 }
 
 function bodyOf(run: Run, select: OpenSelect): SelectBody {
-  const body = run.takeover.keepTimers({ ID: select.op, Cases: withPlaceName(select.op, select.cases) });
+  const body = run.durable.takeover.keepTimers({ ID: select.op, Cases: withPlaceName(select.op, select.cases) });
   const Choice = choiceOf(run, select, body);
   return Choice ? Object.assign(body, { Choice }) : body;
 }
 
-function choiceOf({ origin, isWide, open }: Run, select: OpenSelect, { Cases }: SelectBody): SelectBody["Choice"] {
+function choiceOf(run: Run, select: OpenSelect, { Cases }: SelectBody): SelectBody["Choice"] {
+  const { isWide } = run.selects;
   if (select.choice === "order" || select.cases.length < 2) return select.choice;
-  if (origin.hasTimely && Cases?.some(mayBeOverdue)) return "timely";
+  if (run.origin.hasTimely && Cases?.some(mayBeOverdue)) return "timely";
   // A call that has waited in the queue may find both its result and the end of its time.
-  return isWide && open.newCalls.has(select) ? "order" : select.choice;
+  return isWide && run.open.newCalls.has(select) ? "order" : select.choice;
 }
 
 function mayBeOverdue({ At, After }: CaseBody): boolean {

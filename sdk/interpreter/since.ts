@@ -11,11 +11,11 @@ import { lastOp, type Scope } from "./scope.js";
 
 export function takesNewWay(run: Run, scope: Scope, version: string): boolean {
   const at = lastOp(scope);
-  let way = run.older.find((one) => one.version === version && at.startsWith(iterationOf(one.at)));
+  let way = run.durable.older.find((one) => one.version === version && at.startsWith(iterationOf(one.at)));
   if (way === undefined) {
     if (!hasPassed(run, version)) return true;
     way = { version, at };
-    run.older = [...run.older, way];
+    run.durable.older = [...run.durable.older, way];
   }
   const { probe } = run;
   if (probe && !probe.older.has(way)) probe.older.set(way, probe.asked.size);
@@ -23,8 +23,9 @@ export function takesNewWay(run: Run, scope: Scope, version: string): boolean {
 }
 
 /** The move of the run, until it is stored. */
-export function moveOf({ origin, turns }: Run): Move | undefined {
-  return turns === origin.data.turn ? origin.move : undefined;
+export function moveOf(run: Run): Move | undefined {
+  const { origin } = run;
+  return run.commits.turns === origin.data.turn ? origin.move : undefined;
 }
 
 /** Whether the code of `version` has the changes that came with `since`. */
@@ -34,7 +35,8 @@ export function hasChangesOf(version: string, since: string): boolean {
 
 /** The next iteration of this loop takes the new ways. */
 export function forgetOlderWays(run: Run, loop: string): void {
-  if (run.older.length > 0) run.older = run.older.filter(({ at }) => !at.startsWith(`${loop}@`));
+  if (run.durable.older.length > 0)
+    run.durable.older = run.durable.older.filter(({ at }) => !at.startsWith(`${loop}@`));
 }
 
 /**
@@ -44,10 +46,10 @@ export function forgetOlderWays(run: Run, loop: string): void {
  */
 export function withOlderWays(probed: Run, data: RunningData): RunningData {
   const { probe, origin } = probed;
-  if (probe === undefined || probed.older.length === 0) return data;
+  if (probe === undefined || probed.durable.older.length === 0) return data;
   const kept = new Set([...data.journal.map(({ op }) => op), ...Object.keys(data.loops ?? {})]);
   const lastKept = [...probe.asked.keys()].findLastIndex((op) => kept.has(op));
-  const older = probed.older.filter(
+  const older = probed.durable.older.filter(
     (way) => !hasNewKeys(origin.data) || (probe.older.get(way) ?? Infinity) <= lastKept,
   );
   return { ...data, older: older.length > 0 ? older : undefined };

@@ -15,7 +15,7 @@ import type { HostedCall, JournalEntry, StepNotes, StepRetry, Stored, WrittenErr
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
-import { excludeOlderWorkers } from "./earlier.js";
+import { excludeOlderWorkers, noteFailedAttempt } from "./changes.js";
 import { placesAround, waitsForPlace } from "./lost-places.js";
 import { usePlaces } from "./places.js";
 import {
@@ -49,30 +49,32 @@ export type NextAttempt = { readonly After: number } | { readonly At: number };
 
 export function newStep(run: Run, named: Named, name: string, policy: Policy): OpenStep {
   // A step that was settled by hand has its outcome.
-  const isExhausted = run.retries.get(named.op)?.isExhausted === true && !run.ended.has(named.op);
+  const isExhausted = run.durable.retries.get(named.op)?.isExhausted === true && !run.durable.ended.has(named.op);
   const state = isExhausted || isSleeping(run, named.op) ? "sleeping" : "due";
   return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false, isExhausted };
 }
 
 /** Whether a stored step waits for its timer. If the state has had no room for that, it joins the queue again. */
-function isSleeping({ retries, registered, timers }: Run, op: string): boolean {
+function isSleeping(run: Run, op: string): boolean {
+  const { retries } = run.durable;
   const stored = retries.get(op);
   if (stored === undefined) return false;
   const { dueAt, ...retry } = stored;
   const id = retrySelect(op, retry.attempts);
-  if (dueAt === undefined) return registered.has(id);
+  if (dueAt === undefined) return run.selects.registered.has(id);
   retries.set(op, retry);
-  timers.set(id, { time: { At: dueAt }, turn: 0, dueAt });
+  run.selects.timers.set(id, { time: { At: dueAt }, turn: 0, dueAt });
   return true;
 }
 
 /** Whether the result of a step is not known. */
 export function isUnfinished(run: Run, { op }: OpenStep): boolean {
-  return !isOver(run) && !run.ended.has(op);
+  return !isOver(run) && !run.durable.ended.has(op);
 }
 
 /** Before a step with one attempt begins, its worker stores that it has died in it. This one has left for another reason. */
-export function explainLosses({ ended }: Run, why: string): void {
+export function explainLosses(run: Run, why: string): void {
+  const { ended } = run.durable;
   for (const entry of ended.values())
     if (errorOf(entry)?.message === died(entry.is, 1).message) ended.set(entry.op, lostEntry(entry, why));
 }
@@ -82,18 +84,18 @@ export function takeDue(run: Run): readonly DueStep[] {
   return startableSteps(run).map((step) => {
     if (!step.aborted) usePlaces(run);
     run.open.setState(step, "running");
-    step.begunMs = run.clockMs;
-    const ended = run.ended.get(step.op);
+    step.begunMs = run.worker.clockMs;
+    const ended = run.durable.ended.get(step.op);
     // Mended code may ask for another step there.
     const known = ended?.is === step.is ? resultIn(ended) : undefined;
-    return { step, attempt: attemptOf(run, step.op), known, lastDetails: run.retries.get(step.op)?.details };
+    return { step, attempt: attemptOf(run, step.op), known, lastDetails: run.durable.retries.get(step.op)?.details };
   });
 }
 
 /** The entry of an open step that has succeeded in an earlier execution, if there is one. */
 export function takeSucceeded(run: Run): JournalEntry | undefined {
   for (const { op, is } of run.open.due) {
-    const ended = run.ended.get(op);
+    const ended = run.durable.ended.get(op);
     if (ended?.is === is && readAs(ended, "step")?.result) return endAttempt(run, { op, result: resultIn(ended) });
   }
   return undefined;
@@ -141,13 +143,13 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const step = run.open.get(op);
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
-  if (!isAtMostOnce(step) || isCertain(result)) run.aborted.delete(op);
+  if (!isAtMostOnce(step) || isCertain(result)) run.durable.aborted.delete(op);
   const call = callOf(run, step, span);
   if ("value" in result)
     return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call };
   const { thrown, error = writeError(thrown), details, next } = result;
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
-  const after = afterAttempt(tried, run.retries.get(op), {
+  const after = afterAttempt(tried, run.durable.retries.get(op), {
     error,
     // The lost attempt of a step that runs at most once comes back as its stored error.
     isRefusal: thrown instanceof Failure && !(pauses(step) && span === undefined && thrown.code === "worker_died"),
@@ -161,23 +163,23 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   step.isExhausted = after.kind === "exhausted";
   step.begunMs = undefined;
   run.open.setState(step, "sleeping");
-  run.unstored.mustCommit = true;
+  noteFailedAttempt(run);
   if (pauses(step)) excludeOlderWorkers(run);
   if (after.kind === "exhausted") {
-    run.retries.set(op, { ...retry, isExhausted: true });
-    run.ended.delete(op);
+    run.durable.retries.set(op, { ...retry, isExhausted: true });
+    run.durable.ended.delete(op);
     return undefined;
   }
-  run.retries.set(op, retry);
+  run.durable.retries.set(op, retry);
   const time = next ?? { After: after.pauseMs };
-  const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.clockMs) + time.After;
-  run.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.turns, dueAt });
+  const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.worker.clockMs) + time.After;
+  run.selects.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.commits.turns, dueAt });
   return undefined;
 }
 
 /** Without a span the step has ended earlier, perhaps for other arguments. */
-function callOf({ ended }: Run, { op, call }: OpenStep, span: Span | undefined): HostedCall | undefined {
-  const earlier = span ? undefined : ended.get(op);
+function callOf(run: Run, { op, call }: OpenStep, span: Span | undefined): HostedCall | undefined {
+  const earlier = span ? undefined : run.durable.ended.get(op);
   return earlier ? present({ args: earlier.args, writes: earlier.writes }) : call;
 }
 
@@ -193,16 +195,16 @@ function isCertain(result: StepResult): boolean {
 }
 
 /** Whether the step has another attempt after this error. */
-export function mayRetry({ retries }: Run, { op, aborted, policy }: OpenStep, thrown: unknown): boolean {
-  const attempts = (retries.get(op)?.attempts ?? 0) + 1;
+export function mayRetry(run: Run, { op, aborted, policy }: OpenStep, thrown: unknown): boolean {
+  const attempts = (run.durable.retries.get(op)?.attempts ?? 0) + 1;
   return !aborted && !(thrown instanceof Failure) && hasAttemptLeft(attempts, policy);
 }
 
 /** The timer after so many attempts has fired. */
 export function wakeStep(run: Run, { op, attempts }: { op: string; attempts: number }): void {
-  const { open, retries } = run;
+  const { open } = run;
   const step = open.get(op);
-  if (step?.kind !== "step" || step.state !== "sleeping" || retries.get(op)?.attempts !== attempts) return;
+  if (step?.kind !== "step" || step.state !== "sleeping" || run.durable.retries.get(op)?.attempts !== attempts) return;
   open.setState(step, "due");
   // A rate counts each attempt, so the step waits for the take again. The run still has its places at other limits.
   for (const place of placesAround(run, op)) if (place.phase === "spent") place.phase = "lost";
@@ -219,8 +221,8 @@ export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): 
     return pauses(step) ? endAttempt(run, { op: step.op, result: resultIn(entry) }) : entry;
   }
   const attempt = attemptOf(run, step.op);
-  run.retries.set(step.op, lostRetry(run, step, { attempt, why }, run.retries.get(step.op)));
-  run.unstored.mustCommit = true;
+  run.durable.retries.set(step.op, lostRetry(run, step, { attempt, why }, run.durable.retries.get(step.op)));
+  noteFailedAttempt(run);
   return undefined;
 }
 
@@ -234,7 +236,9 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
 }
 
 /** The entry that a run stores before an announced step. It names the worker, so the next host can ask that worker. */
-export function announcementOf({ origin, clockMs }: Run, step: OpenStep): JournalEntry {
+export function announcementOf(run: Run, step: OpenStep): JournalEntry {
+  const { origin } = run;
+  const { clockMs } = run.worker;
   const { worker: w } = origin;
   return Object.assign(lostEntry(step), origin.workflow.isHosted && w !== undefined && { w, t: clockMs });
 }

@@ -17,7 +17,7 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry, RunningData } from "../../runs/format/run.js";
-import { excludeOlderWorkers } from "./earlier.js";
+import { amendEntry, excludeOlderWorkers, noteDecision } from "./changes.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, type HeldValue, type Run } from "./run.js";
 
@@ -36,11 +36,11 @@ export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch
   for (const open of stopped) {
     const receive = isWorkOn(open) ? receiveBefore(run, open.op, holds) : undefined;
     // A branch that is stopped in the turn of its receive has caused that itself.
-    if (receive === undefined || receive.op === run.given?.op) continue;
-    const held = run.held.get(receive.op) ?? { use: "none", waits: [] };
+    if (receive === undefined || receive.op === run.code.given?.op) continue;
+    const held = run.code.heldValues.get(receive.op) ?? { use: "none", waits: [] };
     const use = hasWorkAfter(run, receive, held.waits) ? "begun" : useBy(run, open, receive);
     if (use === "begun" && isTimer(open) && hasWorkAfter(run, receive, held.waits)) continue;
-    run.held.set(receive.op, { use: furthest(held.use, use), waits: [...held.waits, open.op] });
+    run.code.heldValues.set(receive.op, { use: furthest(held.use, use), waits: [...held.waits, open.op] });
   }
 }
 
@@ -58,8 +58,9 @@ function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
   if (isTimer(open) || hasChangedVars(run, receive)) return "tried";
   if (open.kind === "select")
     return open.cases.some(({ Op }) => Op === caseOps.send || Op === caseOps.take) ? "none" : "begun";
-  if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.ended.has(open.op)) return "tried";
-  return run.retries.has(open.op) ? "tried" : "none";
+  if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.durable.ended.has(open.op))
+    return "tried";
+  return run.durable.retries.has(open.op) ? "tried" : "none";
 }
 
 function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["use"] {
@@ -68,7 +69,7 @@ function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["us
 
 /** To be called before the code gets an entry. It notes whether the turn before it has changed the variables. */
 export function watchVars(run: Run, entry: JournalEntry): void {
-  const { given, varChanges } = run;
+  const { given, varChanges } = run.code;
   const { before } = varChanges;
   const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.workflow);
   const text = isWatched || before !== undefined ? textOfVars(run) : undefined;
@@ -86,9 +87,10 @@ function textOfVars({ vars }: Run): string {
 }
 
 /** Whether the turn of this receive, or a later one of its branch, has changed the variables. */
-function hasChangedVars({ journal, varChanges }: Run, receive: JournalEntry): boolean {
+function hasChangedVars(run: Run, receive: JournalEntry): boolean {
+  const { journal } = run;
   const since = journal.entries.slice(journal.entries.lastIndexOf(receive));
-  return since.some(({ op }) => varChanges.selects.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
+  return since.some(({ op }) => run.code.varChanges.selects.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
 }
 
 /** The last receive before `op`, in its branch or in one around it. */
@@ -135,10 +137,10 @@ function hasWorkAfter({ journal }: Run, receive: JournalEntry, stopped: readonly
  * @param ended the prefix of the operations of a scope that ends now
  */
 export function settleHeldValues(run: Run, ended?: string): void {
-  for (const [op, { use, waits }] of run.held) {
+  for (const [op, { use, waits }] of run.code.heldValues) {
     const isOver = ended !== undefined && op.startsWith(ended);
     if (!isOver && waits.some((one) => run.open.has(one))) continue;
-    run.held.delete(op);
+    run.code.heldValues.delete(op);
     const receive = run.journal.get(op);
     const value = receive && exchangeIn(receive);
     const branch = branchOf(op);
@@ -162,25 +164,30 @@ export function settleUnread(run: Run, op: string, returns: boolean): void {
 }
 
 function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
-  run.journal.replace({ ...receive, returned: true });
-  run.takeover.giveBack(value);
-  run.unstored.mustCommit = true;
+  amendEntry(run, { ...receive, returned: true });
+  run.durable.takeover.giveBack(value);
   excludeOlderWorkers(run);
 }
 
 function keepUnfinished(run: Run, value: ResultOut): void {
-  run.warnings.add(warningOf(run, value));
-  const isKnown = run.unfinished.some(({ Select }) => Select === value.Select);
+  run.notes.warnings.add(warningOf(run, value));
+  const isKnown = run.durable.unfinished.some(({ Select }) => Select === value.Select);
   if (isKnown || !isInboxOf(run.origin.id, String(value.Chan))) return;
   const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
-  run.unfinished = [...run.unfinished, isSmall ? value : { ...value, Data: null }].slice(-unfinishedMax);
-  run.unstored.mustCommit = true;
+  run.durable.unfinished = [...run.durable.unfinished, isSmall ? value : { ...value, Data: null }].slice(
+    -unfinishedMax,
+  );
+  noteDecision(run);
   excludeOlderWorkers(run);
 }
 
-function warningOf({ origin: { id }, names }: Run, { Chan }: ResultOut): string {
+function warningOf(run: Run, { Chan }: ResultOut): string {
+  const {
+    origin: { id },
+  } = run;
+  const { inboxNames } = run.notes;
   const chan = String(Chan);
-  const what = isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, names)}` : `a value of the channel ${chan}`;
+  const what = isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, inboxNames)}` : `a value of the channel ${chan}`;
   const advice =
     "It does not return, because its handling may have begun. Await the branch before its scope or iteration ends";
   return `a branch has received ${what}, and was stopped before it had finished with it. ${advice}`;

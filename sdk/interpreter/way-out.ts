@@ -58,8 +58,11 @@ function isOnSameWay(one: string, other: string): boolean {
   return one.startsWith(prefixOf(other)) || other.startsWith(prefixOf(one));
 }
 
-function hasEntriesBelow({ journal, ended, registered }: Run, op: string): boolean {
-  return !registered.has(op) && [...journal.entries, ...ended.values()].some((entry) => entry.op.startsWith(`${op}.`));
+function hasEntriesBelow(run: Run, op: string): boolean {
+  return (
+    !run.selects.registered.has(op) &&
+    [...run.journal.entries, ...run.durable.ended.values()].some((entry) => entry.op.startsWith(`${op}.`))
+  );
 }
 
 /**
@@ -73,7 +76,7 @@ export function withoutWayOut(
 ): RunningData | undefined {
   const { thrown, turns } = run.probe as Probe;
   const { data: stored, added } = withGiven(run, run.stored.data);
-  const older = run.older.length > 0 ? run.older : undefined;
+  const older = run.durable.older.length > 0 ? run.durable.older : undefined;
   const data = {
     ...stored,
     older,
@@ -81,7 +84,7 @@ export function withoutWayOut(
     partial: { selects: [] },
     turn: stored.turn + 1,
   };
-  if (run.unreplayed && run.unreplayed.op !== cancelSelect) return undefined;
+  if (run.code.unreplayed && run.code.unreplayed.op !== cancelSelect) return undefined;
   if (thrown.size > 0) {
     const asked = [...turns.keys()];
     const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));

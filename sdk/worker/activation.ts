@@ -381,7 +381,7 @@ class Activation {
       keepsLock,
       notices,
       labels: this.#labels,
-      bound: run.ownedChildren,
+      ownedChildren: run.code.ownedChildren,
       atEnd: this.#state.AtEnd,
     };
     const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#lease, this.#runtime), input));
@@ -500,13 +500,13 @@ class Activation {
       this.#runtime.reports.ended(subject, {
         outcome,
         hasFailed: hasFailed(run),
-        owed: run.owed && { ...run.owed, ...(run.keeps !== "all" && { isFinal: true }) },
+        owed: run.ending.owed && { ...run.ending.owed, ...(run.ending.keeps !== "all" && { isFinal: true }) },
       });
     else this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
     // The SDK's own processes have no inboxes.
     if (outcome && !isBuiltIn(run.origin.workflow))
       await this.#runtime.unread.report(
-        { subject, hasInbox: instance.hasInbox, received: run.takeover.received, names: run.names },
+        { subject, hasInbox: instance.hasInbox, received: run.durable.takeover.received, names: run.notes.inboxNames },
         client,
       );
   }

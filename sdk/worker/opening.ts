@@ -50,7 +50,7 @@ function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean
 /** The error with which a worker leaves a broken run. One that does not fit a new version first waits for its own. */
 export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Runtime): SlctError {
   const { migrating, workflow, data } = run.origin;
-  if (migrating === undefined || run.turns > data.turn) return error;
+  if (migrating === undefined || run.commits.turns > data.turn) return error;
   if (error.code === "bug")
     return new SlctError("bug", bugInMove(error.message, workflow.version), { cause: error.cause });
   if (error.code !== "journal_mismatch") return error;

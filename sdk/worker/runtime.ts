@@ -178,7 +178,7 @@ export class Runtime {
     const kept = this.#kept.get(id);
     if (kept === undefined) return undefined;
     const { run } = kept.runner;
-    if (kept.life !== life || run.turns !== turns || run.phase.is === "broken") return void this.evict(id);
+    if (kept.life !== life || run.commits.turns !== turns || run.phase.is === "broken") return void this.evict(id);
     this.#kept.delete(id);
     return kept.runner;
   }

@@ -4,12 +4,13 @@
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import {
-  bind,
+  bindCall,
+  bindSpawn,
   deadlineStart,
   isInPart,
   newScope,
   noteNamed,
-  spawnsOf,
+  unbind,
   use,
   useEpoch,
   type Effect,
@@ -102,7 +103,7 @@ function begin<Input, Output>(
     id,
     op,
     keys: keysOf(op),
-    result: awaiting(scope, instance, resultOfRun(id, "spawned"), () => bind(run, id, undefined)),
+    result: awaiting(scope, instance, resultOfRun(id, "spawned"), () => unbind(run, id)),
   };
 }
 
@@ -114,7 +115,7 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
   const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
     ...cases.at(Math.max(deadlineStart(run, scope), retried?.at ?? 0) + durationMs(within)),
     read: () => {
-      bind(run, id, undefined);
+      unbind(run, id);
       const message = `${name} gave no result within ${durationText(within)}: does a worker serve it?`;
       // A loop may run in the scope of the call by now.
       unlessClosed(() => close(newScope(op, scope.branch, scope), instance, cancelChannel(id), message));
@@ -126,21 +127,21 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
   return {
     spawn: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
       const { id, result, keys } = begin(scope, instance, workflow, input, options);
-      if (!run.ownedChildren.has(id)) bind(run, id, spawnsOf(scope));
+      if (!run.code.ownedChildren.has(id)) bindSpawn(run, id, scope);
       return { id, result, keys };
     },
     call: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
       const { id, op, result } = begin(scope, instance, workflow, input, options, instance.callers ?? waiting);
       const warning = deadlockWarning(instance.settings.workflow.limits, (workflow as Partial<AnyProcess>).limits);
       if (warning) instance.settings.warn(warning);
-      if (workflow.bound ?? isInPart(scope)) bind(run, id, op);
+      if (workflow.bound ?? isInPart(scope)) bindCall(run, id, op);
       if (workflow.within === undefined) return result;
-      const unbind = () => bind(run, id, undefined);
-      return awaiting(scope, instance, resultOfRun(id, "spawned"), unbind, giveUp(workflow, id, op));
+      const onSettled = () => unbind(run, id);
+      return awaiting(scope, instance, resultOfRun(id, "spawned"), onSettled, giveUp(workflow, id, op));
     },
     result: (id) => awaiting(scope, instance, resultOfRun(id, "unread")),
     cancel: (id, reason = null) => {
-      bind(run, id, undefined);
+      unbind(run, id);
       close(scope, instance, cancelChannel(id), reason);
     },
   };

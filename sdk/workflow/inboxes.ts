@@ -43,7 +43,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
       synchronous(validateStored(topic, stored), `tell ${Chan}`);
       const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
-      const cases = delivery(to, Chan, { from: id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) });
+      const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
       const outcome = await selectIn(scope, instance, cases, { choice: "order" });
       if (outcome.tag === "ended") throw endedError(`run ${to} has ended`, outcome.value);
     },

@@ -7,7 +7,6 @@
 import {
   addEffect,
   addOpen,
-  bind,
   interrupt,
   isTurnStored,
   leaveCancellationToCode,
@@ -22,6 +21,7 @@ import {
   excludeOlderWorkers,
   tell,
   throwsInstead,
+  unbind,
   type Answer,
   type Cancellation,
   type Did,
@@ -236,7 +236,7 @@ export class Instance {
 
   /** A child is not cancelled when the code around its start ends. */
   release(id: string): void {
-    bind(this.run, id, undefined);
+    unbind(this.run, id);
   }
 
   wait(open: Open, code?: StepCode): Promise<JournalEntry> {
@@ -328,8 +328,8 @@ export class Instance {
     const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
     for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
     this.newSteps.length = 0;
-    for (const text of this.run.warnings) warn(`run ${id}: ${text}`, `${this.settings.workflow.name} ${text}`);
-    this.run.warnings.clear();
+    for (const text of this.run.notes.warnings) warn(`run ${id}: ${text}`, `${this.settings.workflow.name} ${text}`);
+    this.run.notes.warnings.clear();
     if (unused.length > unusedMax) this.unusedSends.clear();
   }
 

@@ -60,7 +60,13 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const { seed, retried } = run.data;
   const { op, round } = instance.effect(scope, { kind: "make", chan: Chan }, make, retried && { round: retried.round });
   const reply = secret(seed, "ask", inRound(op, round));
-  const question: Question = { reply, from: settings.id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) };
+  const question: Question = {
+    reply,
+    from: settings.id,
+    t: run.worker.clockMs,
+    ...stored,
+    ...storedHeaders(run.headers),
+  };
 
   const ended = failing(recv(resultChannel(to)), ({ Data }) => endedError(endedText(to, name), Data));
   const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);

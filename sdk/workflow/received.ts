@@ -115,7 +115,7 @@ export async function screened<T>(
   const op = scope.path;
   const known = refusalOf(run, op);
   if (known) {
-    const hasStep = (run.journal.get(`${op}.1`) ?? run.ended.get(`${op}.1`)) !== undefined;
+    const hasStep = (run.journal.get(`${op}.1`) ?? run.durable.ended.get(`${op}.1`)) !== undefined;
     if (hasStep) await instance.step(scope, schemaStep, () => null, {});
     warnOfRefusal(instance, op);
     return known;

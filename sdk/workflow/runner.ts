@@ -168,7 +168,7 @@ export class Runner {
   #launch(): void {
     const { run, instance } = this;
     const { id, workflow, interceptors } = instance.settings;
-    const p = makeContext(run.main, instance);
+    const p = makeContext(run.code.main, instance);
     // A replay shows that an input from code was right, also if the schema has changed. A task checks it in its step.
     const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !workflow.task);
     const schema = mustAccept ? workflow.accepts : undefined;

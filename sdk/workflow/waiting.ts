@@ -199,7 +199,7 @@ function screeningOf(some: Cases, entry: JournalEntry): Screening | undefined {
 
 /** @throws SlctError `too_large`, `invalid_value`, `not_durable` */
 function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | undefined): CaseBody[] {
-  const elapsedMs = again ? Math.max(0, instance.run.clockMs - again.sinceMs) : 0;
+  const elapsedMs = again ? Math.max(0, instance.run.worker.clockMs - again.sinceMs) : 0;
   for (const one of again ? [] : Object.values(some)) {
     instance.unusedSends.delete(one);
     synchronous(one.check?.(), one.label);
@@ -208,7 +208,7 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
   if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
   if (isCall(bodies)) return bodies;
-  if (instance.run.places.size >= placesMax && bodies.some(isTake))
+  if (instance.run.code.places.size >= placesMax && bodies.some(isTake))
     throw tooMany(`a run holds at most ${placesMax} takes: call p.free for each, also for those of rates`);
   const { waits, calls } = instance.run.open;
   if (waits - calls >= waitsMax) throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
@@ -221,7 +221,7 @@ function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodie
   if (received.size === 0) return;
   const isBeside = (open: Open | undefined) =>
     open?.kind === "select" && open.branch === branch && received.has(onlyReceive(open));
-  if (![...run.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
+  if (![...run.selects.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
   const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite())})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
 }

@@ -76,7 +76,7 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
 export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem | undefined> {
   const runner = await replayed({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: undefined });
   runner.close();
-  const { unreplayed } = runner.run;
+  const { unreplayed } = runner.run.code;
   return unreplayed && isOperation(unreplayed.op) ? endsBefore(runner, unreplayed.is) : undefined;
 }
 
@@ -162,12 +162,16 @@ function throwIfBroken(runner: Runner): void {
 /** Whether the code only differs from a step that other runs have begun at that place. */
 function isGuess(run: Run): boolean {
   const { Op: op = "", Recorded: is = "" } = brokenBy(run)?.details as Partial<Record<string, string>>;
-  const isRecorded = run.retries.has(op) || run.origin.mayHaveBegun?.steps.has(op);
-  return !isRecorded && run.mayHaveBegun.next.includes(firstStepOf({ op, is }));
+  const isRecorded = run.durable.retries.has(op) || run.origin.mayHaveBegun?.steps.has(op);
+  return !isRecorded && run.code.mayHaveBegun.next.includes(firstStepOf({ op, is }));
 }
 
 /** The label of something that the run has done or begun, and that its code has ended without. */
-function openWorkOf({ unreplayed, origin: { registered, data, mayHaveBegun } }: Run): string | undefined {
+function openWorkOf(run: Run): string | undefined {
+  const {
+    origin: { registered, data, mayHaveBegun },
+  } = run;
+  const { unreplayed } = run.code;
   if (unreplayed) return unreplayed.is;
   const [step] = [...Object.values(data.retries ?? {}), ...(mayHaveBegun?.steps.values() ?? [])];
   if (step) return "is" in step ? step.is : "a step";
@@ -182,9 +186,14 @@ function endsBefore({ run, instance }: Runner, label: string): Problem {
 }
 
 /** The run moves while a worker is in a step that nothing names: see interpreter/begun.ts. */
-function unknownStep({ origin: { move, mayHaveBegun }, open, older, retries }: Run): Problem | undefined {
-  const [step] = open.due;
-  const known = (mayHaveBegun?.steps.size ?? 0) + (mayHaveBegun?.next.length ?? 0) + retries.size + older.length;
+function unknownStep(run: Run): Problem | undefined {
+  const {
+    origin: { move, mayHaveBegun },
+  } = run;
+  const { older } = run.durable;
+  const [step] = run.open.due;
+  const known =
+    (mayHaveBegun?.steps.size ?? 0) + (mayHaveBegun?.next.length ?? 0) + run.durable.retries.size + older.length;
   if (move === undefined || step === undefined || known > 0) return undefined;
   const text = `its running step is not recorded yet. Make sure that version ${move.from} has "${step.is}" there too`;
   return { code: "unknown_step", text, cause: kindOf(step.is), isWarning: true };

@@ -43,13 +43,13 @@ export class Arguments {
     if (stored !== undefined && !haveSameKey(stored, call.args)) return;
     const key = keyOf(call.is, call.args);
     const owner = this.#displaced.get(key);
-    if (owner && run.clockMs - owner.foundMs < differenceMsMax && !this.#hasRepetitions(call.is))
+    if (owner && run.worker.clockMs - owner.foundMs < differenceMsMax && !this.#hasRepetitions(call.is))
       return this.#pause(call, owner.op);
     if (stored === undefined) return;
     // A value that several calls get is that of the process or of the moment, such as the name of the worker.
     if (this.#asked.has(key)) this.#repeats.set(call.is, true);
     this.#asked.add(key);
-    this.#displaced.set(keyOf(call.is, stored), { op: call.op, foundMs: run.clockMs });
+    this.#displaced.set(keyOf(call.is, stored), { op: call.op, foundMs: run.worker.clockMs });
     this.#warn(call);
   }
 
@@ -89,8 +89,8 @@ export function haveSameKey(hash: string, other: string): boolean {
 }
 
 /** Undefined for a new call, and for one that a worker has stored without a hash. */
-function storedArguments({ journal, ended, retries }: Run, { op, is }: Call): string | undefined {
-  const stored = journal.get(op) ?? ended.get(op) ?? retries.get(op);
+function storedArguments(run: Run, { op, is }: Call): string | undefined {
+  const stored = run.journal.get(op) ?? run.durable.ended.get(op) ?? run.durable.retries.get(op);
   return stored?.is === is ? stored.args : undefined;
 }
 

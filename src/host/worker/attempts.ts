@@ -138,11 +138,12 @@ export class Attempts {
   }
 
   /** The service has stored a commit of this run. It has the end of each attempt that the run has got. */
-  stored({ origin: { id }, open, partialCommits: portions }: Run): void {
+  stored(run: Run): void {
+    const { id } = run.origin;
     const held = this.#held.get(id);
-    if (held === undefined || portions.length > 0) return;
+    if (held === undefined || run.commits.partialCommits.length > 0) return;
     held.ended = held.ended.filter(({ n, entry }) => {
-      const step = open.get(entry);
+      const step = run.open.get(entry);
       const isOnItsWay = step?.kind === "step" && step.state === "running";
       if (!isOnItsWay) this.#link.send({ Is: "saved", N: n });
       return isOnItsWay;

@@ -210,7 +210,8 @@ export class Commands {
 
   /** The journal has no fingerprint of a large input, because it never sees that value. The key of its reference has a hash. */
   #noteInput({ Value, Place }: Placed, scope: Scope): void {
-    const { journal, unstored, postponed } = this.#instance.run;
+    const { journal, unstored } = this.#instance.run;
+    const { postponed } = this.#instance.run.code;
     const op = lastOp(scope);
     const entry = journal.get(op) ?? postponed.get(op)?.entry;
     // A codec gives other bytes for the same value each time.
@@ -347,7 +348,7 @@ export class Commands {
   }
 
   #contextOf(scope: Scope): OwnContext {
-    if (scope === this.#instance.run.main) return this.#main;
+    if (scope === this.#instance.run.code.main) return this.#main;
     if (this.#last?.scope !== scope) this.#last = { scope, p: this.#main.contextOf(scope) };
     return this.#last.p;
   }

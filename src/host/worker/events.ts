@@ -26,11 +26,11 @@ export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: num
  * @param isHidden the code does not get the result of this operation as it is
  */
 export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iterable<string> {
-  let { clock } = run;
+  let { clock } = run.code;
   for (const entry of comingEntries(run)) {
     const read = readEntry(entry);
     if (!isOperation(entry.op) || isHidden(entry.op)) return;
-    clock = clockAfter(clock, entry, run.loops);
+    clock = clockAfter(clock, entry, run.durable.loops);
     const turn = { epoch: drawingEpoch(entry), nowMs: clock.turn.now };
     if (read.kind === "step" || read.kind === "loop") {
       const { result, error } = read;
@@ -48,9 +48,12 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
 }
 
 /** Whether a replay has an input that the code has refused, or has not seen yet. */
-export function isUnaccepted({ isReplay, data, registered, retries, loops, ended }: Run): boolean {
+export function isUnaccepted(run: Run): boolean {
+  const { isReplay, data } = run;
   const operations = [...data.journal, ...(data.begun ?? [])].map(({ op }) => op);
-  const hasOpenWork = retries.size + loops.size + ended.size > 0 || [...registered.keys()].some(isOperation);
+  const { retries, loops, ended } = run.durable;
+  const hasOpenWork =
+    retries.size + loops.size + ended.size > 0 || [...run.selects.registered.keys()].some(isOperation);
   const failure = data.retried?.error;
   const hasFailedLater = failure !== undefined && failure.code !== "invalid_value";
   return isReplay && !operations.some(isOperation) && !hasOpenWork && !hasFailedLater;

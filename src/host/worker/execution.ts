@@ -61,7 +61,7 @@ export class Execution implements RemoteCode {
     this.#surroundings = surroundings;
     this.#unreplayed = surroundings.journals.takeWeight(this.id);
     surroundings.onWeight(this.#unreplayed);
-    this.#branches = new Branches(run.main, (change) => this.#weigh(change));
+    this.#branches = new Branches(run.code.main, (change) => this.#weigh(change));
     this.#dialogue = new Dialogue(link, surroundings.numbersFor(this));
     this.#commands = new Commands(p, this.#branches, {
       emit: (event, branch) => this.#emit(event, branch),
@@ -81,7 +81,7 @@ export class Execution implements RemoteCode {
       Input: toWire(input),
       Headers: run.headers,
       Seed: secret(run.data.seed, "code", ""),
-      Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
+      Older: run.durable.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
       ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
       ...(isUnaccepted(run) && { Unaccepted: true as const }),
       ...((run.data.retried ?? run.data.mayRepeat) && { Retried: true as const }),

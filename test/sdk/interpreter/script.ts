@@ -40,7 +40,7 @@ export class Script {
   }
 
   #turn(turn: Turn): void {
-    const { main } = this.run;
+    const { main } = this.run.code;
     switch (turn.kind) {
       case "start":
         this.#running = this.#branches.length;
@@ -89,7 +89,7 @@ export class Script {
   }
 
   #iterate(scope: Scope, loop: Named, chan: string): void {
-    if (!this.run.loops.has(loop.op)) keepCarry(this.run, scope, loop, 0, { value: null });
+    if (!this.run.durable.loops.has(loop.op)) keepCarry(this.run, scope, loop, 0, { value: null });
     const { frame, iteration } = beginIteration(this.run, scope, loop);
     this.#receive(iteration, chan, () => {
       endIteration(this.run, iteration);
