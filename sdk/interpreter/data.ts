@@ -6,7 +6,7 @@ import { formatFor, readAs } from "../../runs/format/format.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { retrySelect, type RunningData, type StepRetry } from "../../runs/format/run.js";
 import { storedHeaders } from "../values/start.js";
-import { keepsDates } from "./earlier.js";
+import { keepsDates } from "./earlier/replay.js";
 import { runNotes } from "./notes.js";
 import type { Run } from "./run.js";
 

@@ -10,7 +10,7 @@ export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
 export { beginSlot, failSlot, putOff } from "./compensation.js";
 export { excludeOlderWorkers } from "./changes.js";
-export { keepsDates, letsValuesPass } from "./earlier.js";
+export { keepsDates, letsValuesPass } from "./earlier/replay.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
 export {

@@ -20,7 +20,7 @@ import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { noteDecision, requireNewWorker } from "./changes.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
-import { hasLegacyCompensation } from "./earlier.js";
+import { hasLegacyCompensation } from "./earlier/replay.js";
 import { beginRounds } from "./exhaustion.js";
 import { callsOf, cancelBound, noteOwner, noteStoppedBranches, releaseEffects, stopBranches } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";

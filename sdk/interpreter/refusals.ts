@@ -13,7 +13,7 @@ import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.
 import { sizeOf, sizeText } from "../values/size.js";
 import { isStranded } from "./agenda.js";
 import type { Commit, Outgoing } from "./commit.js";
-import { keepsDates } from "./earlier.js";
+import { keepsDates } from "./earlier/replay.js";
 import { Journal } from "./journal.js";
 import { bytesOf, fullestPart, isAboutValues, largestOp, tooMany, type Sent } from "./payload.js";
 import { canJoinPartialCommits } from "./partial-commits.js";

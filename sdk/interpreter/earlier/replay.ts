@@ -3,8 +3,8 @@
  *
  * Each difference shows in what those workers have not written: see the table in runs/format/format.ts.
  */
-import { marks } from "../../runs/format/run.js";
-import { isRecorded, type Run } from "./run.js";
+import { marks } from "../../../runs/format/run.js";
+import { isRecorded, type Run } from "../run.js";
 
 /** 0.1.0 wrote no marks, and let the threads of a failed run go on while it was undone. */
 export function hasLegacyCompensation(run: Run): boolean {
