@@ -8,13 +8,24 @@ import sys as _sys
 import typing as _typing
 
 from . import _star_import
-from ._answers import Attempt, ChangedRuns, ChannelInfo, Dropped, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._codec import Codec, encrypted
 from ._embedded import Embedded, embed
 from ._errors import Failure, SlctError
 from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall
+from ._responses import (
+    Attempt,
+    ChangedRuns,
+    ChannelInfo,
+    Dropped,
+    Problem,
+    Record,
+    Repeated,
+    RetryPlan,
+    RunInfo,
+    Status,
+)
 from ._schedules import ScheduleInfo
 from ._streams import Published
 from ._task import Task

@@ -5,11 +5,11 @@ import uuid
 from collections.abc import Mapping
 from typing import Any, Literal
 
-from ._answers import ChangedRuns, RetryPlan, StatusFilter, read
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
+from ._responses import ChangedRuns, RetryPlan, StatusFilter, read
 from ._runs import Caller, Started
 
 log = logging.getLogger("slct")

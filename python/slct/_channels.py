@@ -4,13 +4,13 @@ import math
 from typing import Any, Literal
 
 from . import _cases
-from ._answers import ChannelInfo, read
 from ._cases import Case, Received, Selected, read_result, write_case
 from ._codecs import stored_error
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
 from ._request import Call, Duration, Namespace, Request, given, milliseconds, once, seconds
+from ._responses import ChannelInfo, read
 from ._takes import select_as_holder
 
 

@@ -11,13 +11,13 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, overload
 
 from . import _background, _changes, _channels, _runs, _schedules, _takes
-from ._answers import RetryPlan
 from ._codec import Codec
 from ._codecs import Codecs
 from ._errors import SlctError
 from ._interceptors import Hooks, Interceptor
 from ._receives import Receive, Receives
 from ._request import Answer, Call, Duration, Request, drive, resume, seconds
+from ._responses import RetryPlan
 from ._runs import ASK_SECONDS, Caller, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, TypeAlias
 
-from ._answers import Record, RunInfo, StatusFilter, read
 from ._codecs import Codecs, shown_error
 from ._decode import decode, decode_whole
 from ._encode import encode
@@ -15,6 +14,7 @@ from ._errors import Failure, SlctError
 from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
+from ._responses import Record, RunInfo, StatusFilter, read
 from ._workflows.definitions import Workflow
 
 PAGE_MAX = 1000

@@ -27,13 +27,13 @@ from ._forks import counting, handling
 from ._interceptors import Hooks, Interceptor, around
 from ._metrics import metrics_in
 from ._progress import Progress
-from ._pulse import SILENCE_MAX, send_pulses
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, given, milliseconds, seconds
 from ._session import Session
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
 from ._transfers import Transfers
+from ._worker_heartbeat import SILENCE_MAX, send_pulses
 from ._workflows.definitions import Batch, Debounce, Definitions, Limits, Schedule, Workflow
 from ._workflows.service import Service, Setup
 from ._workflows.step_runner import read_fakes

@@ -17,7 +17,7 @@ import { full } from "./runs/full.js";
 import { guard } from "./runs/guard.js";
 import { keptRuns } from "./runs/kept-runs.js";
 import { large } from "./runs/large.js";
-import { longRun } from "./runs/long-process.js";
+import { longRun } from "./runs/long-run.js";
 import { profileText } from "./runs/profile.js";
 import { scale } from "./runs/scale.js";
 import { security } from "./runs/security.js";

@@ -38,7 +38,7 @@ SECTIONS = {
     ],
     "Waiting": ["selects", "_cases"],
     "Children, loops and maps": ["calls", "loops", "maps"],
-    "Clients": ["_client", "_answers", "_schedules", "_streams", "_codec", "_embedded"],
+    "Clients": ["_client", "_responses", "_schedules", "_streams", "_codec", "_embedded"],
     "Errors": ["_errors"],
     "Workers": ["_worker", "_task", "check"],
     "Interceptors": ["_interceptors", "otel"],
@@ -51,7 +51,7 @@ ENTRIES = {"__init__": "slct", "testing": "slct.testing", "openai": "slct.openai
 """The modules with an `__all__`, and the names under which programs import them."""
 
 ALIASES = {
-    "_answers": ["StatusFilter"],
+    "_responses": ["StatusFilter"],
     "_runs": ["Until"],
     "_settings": ["Verify"],
     "_workflows/definitions": ["Limits", "Target"],

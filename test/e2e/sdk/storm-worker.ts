@@ -2,7 +2,7 @@
  * A worker of the storm, to be killed: `node storm-worker.js <endpoint,…>`. Prints `ready`.
  */
 import { worker } from "../../../sdk/sdk.js";
-import * as storm from "../../../tools/chaos/storm-processes.js";
+import * as storm from "../../../tools/chaos/storm-workflows.js";
 
 const [endpoints = ""] = process.argv.slice(2);
 const running = worker({

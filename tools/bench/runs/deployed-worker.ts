@@ -1,7 +1,7 @@
 /** A worker with default options: `node deployed-worker.js <endpoint,…> <version>`. It answers each message with its heap in MiB. */
 import { createClient } from "../../../sdk/client.js";
 import { worker } from "../../../sdk/sdk.js";
-import { activities, processes, versioned } from "../../chaos/storm-processes.js";
+import { activities, processes, versioned } from "../../chaos/storm-workflows.js";
 
 const [endpoints = "", newest] = process.argv.slice(2);
 process.on("disconnect", () => process.exit());

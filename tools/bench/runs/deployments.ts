@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { flows, type Failure, type ProcessDefinition } from "../../../sdk/sdk.js";
 import { Outside } from "../../outside.js";
-import * as storm from "../../chaos/storm-processes.js";
+import * as storm from "../../chaos/storm-workflows.js";
 import type { Found } from "../figures.js";
 import { median, summarize } from "../load/statistics.js";
 import { expectResponse } from "../load/workload.js";

@@ -19,7 +19,7 @@ import { Random } from "../../../../runs/format/random.js";
 import { flows } from "../../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { Outside } from "../../../../tools/outside.js";
-import * as storm from "../../../../tools/chaos/storm-processes.js";
+import * as storm from "../../../../tools/chaos/storm-workflows.js";
 
 const program = join(import.meta.dirname, "../../../../dist/test/e2e/sdk/storm-worker.js");
 const seed = "5709".padStart(32, "0");
