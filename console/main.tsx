@@ -39,7 +39,7 @@ const views = new Map<string, ComponentType<{ name: string }>>([
   ["playground", Playground],
 ]);
 
-/** Reads the rights. After that it makes a linearizable read, since a node without a leader still answers stale ones. */
+/** Reads the rights. After that it makes a linearizable read, since a node without a leader still serves stale reads. */
 async function contact(get: Get): Promise<number> {
   const [prefix] = scopes();
   if (prefix === undefined) rights.set(await get<TokenOut>("/token"));

@@ -21,7 +21,7 @@ const define = { "import.meta.url": "undefined" };
 
 const modules = { format: "esm", outdir: "dist", sourcemap: true } as const;
 
-/** It is bundled with its 400 modules, because loading them one by one takes a third of the start of a node. */
+/** The program of a node is bundled, because loading its 400 modules one by one takes a third of its start. */
 const nodeProgram = "src/node/program.ts";
 /** The bundle shares the state of these with src/main.ts and the chaos tool. */
 const unbundled = ["src/node/signals.js", "cluster/failpoint.js"];

@@ -9,7 +9,7 @@ import { logIndex, requester, scopes } from "./session.js";
 
 /** `restMs` is the pause until the next read. Answers that were much work for the node add to it. */
 export type Get = { <T>(path: string, query?: Call["query"], waitMs?: number): Promise<T>; restMs: number };
-/** After an error, `data` is the last answer. `round` counts the calls of {@link refresh}. */
+/** After an error, `data` is the last response. `round` counts the calls of {@link refresh}. */
 export type Live<T> = { readonly data?: T; readonly error?: SlctError; readonly round?: number };
 
 /** The usual pauses between two reads, ms. `following` is for reads that the node holds until something changes. */
@@ -37,7 +37,7 @@ export function useLive<T>(load: (get: Get, last?: T) => Promise<T>, pauseMs: nu
     async function read(soonMs: number, last?: T) {
       if (ended.signal.aborted || document.hidden || pauseMs === pace.off) return;
       const get: Get = async (path, query, waitMs) => {
-        // Slow reads are the costly ones: the node may repeat an earlier answer to them.
+        // Slow reads are the costly ones: the node may repeat an earlier response to them.
         if (pauseMs < pace.slow) options.minIndex = logIndex.get();
         const { text } = await requester.send("GET", path, options, { query, waitMs });
         get.restMs += text.length / bytesPerMs;
@@ -61,7 +61,7 @@ export function useLive<T>(load: (get: Get, last?: T) => Promise<T>, pauseMs: nu
   return live;
 }
 
-/** Where a list goes on, for each readable prefix. */
+/** The cursor at which a list continues, for each prefix that the token may read. */
 export type Places = readonly { readonly prefix: string; readonly cursor?: string }[];
 export type Source = { path: string; member: string; query?: Call["query"]; from?: Places; limit?: number };
 export const startAt = (prefix?: string): Places => scopes(prefix).map((prefix) => ({ prefix }));

@@ -69,7 +69,8 @@ export async function readWhole(id: string, place: TimelinePosition, op: string)
     const record = Records.find(({ Op }) => Op === op);
     if (record) return record;
     if (Cursor === null) break;
-    [query, seen] = [{ ...query, cursor: Cursor }, seen + Math.max(1, Records.length)];
+    query = { ...query, cursor: Cursor };
+    seen += Math.max(1, Records.length);
   }
   throw new Error(`${id} no longer has the record ${op} on this page.`);
 }

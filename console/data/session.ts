@@ -16,7 +16,7 @@ if (passed !== undefined) {
 
 export const token = sessionStorage.getItem("token") ?? "";
 export const rights = cell<TokenOut | undefined>(undefined);
-/** The largest log index seen in an answer. */
+/** The largest log index seen in a response. */
 export const logIndex = cell(0);
 /** The query before the `#`, which holds for all views. */
 export const settings = Object.fromEntries(new URLSearchParams(location.search));
@@ -54,7 +54,7 @@ export async function post<T>(path: string, body: object, waitMs?: number, limit
   return readJson<T>((await requester.send("POST", path, limits, { body, waitMs })).text);
 }
 
-/** One read outside of a view's rhythm. */
+/** Reads a path once, outside of the periodic refresh of a view. */
 export async function readOnce<T>(path: string, query: Call["query"]) {
   return readJson<T>((await requester.send("GET", path, {}, { query })).text);
 }
@@ -69,7 +69,10 @@ export const mayWrite = (name: string) => rights.get()?.Write.some((prefix) => n
 
 /** Prefixes without overlap, which cover all readable names that begin with `wanted`. */
 export function scopes(wanted = ""): string[] {
-  const within = (a: string) => (b: string) => (a.startsWith(b) ? a : b.startsWith(a) ? b : []);
+  const within = (a: string) => (b: string) => {
+    if (a.startsWith(b)) return a;
+    return b.startsWith(a) ? b : [];
+  };
   const all = [
     ...new Set(
       rights

@@ -11,9 +11,9 @@ type Item = { readonly ID: string };
 
 export interface Action<T> {
   readonly effect: string;
-  /** It asks first, even for one item. */
+  /** The action needs a confirmation, even for one item. */
   readonly asks?: true;
-  /** As in a question. `run` gets their values. */
+  /** The input fields of the confirmation. `run` gets their values. */
   readonly fields?: Record<string, string>;
   /** What the action would do to a marked row. The question shows it. */
   readonly preview?: (item: T) => Promise<ComponentChild>;

@@ -33,7 +33,10 @@ export function SelectCode({ id, cases, won, notes }: SelectProps) {
       <small>{note}</small>
     </div>
   );
-  const look = (n: number) => (won === undefined ? "" : n === won ? "won" : "lost");
+  const look = (n: number) => {
+    if (won === undefined) return "";
+    return n === won ? "won" : "lost";
+  };
   const lines = cases.map((one, n) =>
     line(one.Op === caseOps.default ? "default" : "case ", [caseCode(one), ":"], notes?.[n], look(n)),
   );
@@ -53,7 +56,7 @@ export function Tree({ value }: { value: unknown }) {
   return [branches, members.length > shown && more];
 }
 
-/** Its members are drawn only while it is open. */
+/** An object or a list in a tree. Its fields are drawn only while it is unfolded. */
 function Branch({ name, value }: { name: string; value: unknown }) {
   const [isOpen, setOpen] = useState(false);
   const label = <span class="soft">{name} </span>;

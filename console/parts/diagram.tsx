@@ -33,7 +33,7 @@ function arrange(chains: Box[][], isRing: boolean, isTall: boolean) {
     });
   const arrows = chains.flatMap((chain) => chain.slice(1).map((to, n) => [keyOf(chain[n]), keyOf(to)] as const));
   for (const [n, [from, to]] of arrows.entries()) {
-    // The second half of a ring is laid out backwards, so that it returns beside the first.
+    // The second half of a ring is laid out backwards, so that it returns next to the first half.
     if (isRing && n >= arrows.length / 2) graph.setEdge(to, from, { isBack: true });
     else graph.setEdge(from, to, {});
   }

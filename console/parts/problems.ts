@@ -8,7 +8,7 @@ export const problemLabels: Readonly<Record<RunProblemOut["Code"], string>> = {
   code_changed: "Code changed",
   bug: "Bug",
   too_large: "Too large",
-  given_back: "Given back",
+  given_back: "Released",
   refused: "Commit refused",
   owed: "Compensation failed",
   out_of_attempts: "Out of attempts",

@@ -111,7 +111,7 @@ function Next<T>(props: ListProps<T> & { isSparse: boolean }) {
 
 const typingMs = 250;
 
-/** One parameter of the view. */
+/** A search box that sets one parameter in the address of the view. */
 export function Filter({ hint, name = "q", label = "Filter" }: { hint: string; name?: string; label?: string }) {
   const q = route.use().query[name] ?? "";
   const [text, setText] = useState(q);

@@ -1,7 +1,9 @@
 /** Numbers, ages, countdowns and times of day. */
 import { cell } from "../data/cell.js";
 
-export const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
+export const minuteMs = 60_000;
+export const hourMs = 60 * minuteMs;
+export const dayMs = 24 * hourMs;
 export const now = cell(Date.now());
 
 export const number = (n: number) => n.toLocaleString("en");
@@ -47,7 +49,7 @@ export function moment(at: number): string {
 
 export const inFull = (at: number) => new Date(at).toJSON();
 export const Moment = ({ at }: { at: number }) => <time title={inFull(at)}>{moment(at)}</time>;
-/** Without an end it counts on. */
+/** Shows how long something has lasted. Without an end, the time keeps counting. */
 export function Lasted({ from, to }: { from: number; to: number | undefined }) {
   const openMs = now.use() - from;
   return <time>{timeSpan(to === undefined ? Math.max(openMs - (openMs % 1000), 0) : to - from)}</time>;

@@ -25,8 +25,11 @@ const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
 });
 
 const endings = {
-  Cancel: ending("cancel", "The code is told to stop, and can undo its work."),
-  Terminate: ending("terminate", "The run ends at once. No code runs, so nothing is undone. Its callers get an error."),
+  Cancel: ending("cancel", "The code is told to stop, and can compensate its work."),
+  Terminate: ending(
+    "terminate",
+    "The run ends at once. No code runs, so nothing is compensated. Its callers get an error.",
+  ),
 };
 
 export const mayFork = ({ Type, Activity, Codec }: RunSummaryOut) => !Activity && !Codec && mayWrite(`${Type}/`);
@@ -75,7 +78,7 @@ function requestsOf({ Now }: RunOut): string[] {
 function askToRequest(asked: RunOut): void {
   async function run(Name: string, text: string) {
     const { Data } = await post<AnsweredOut>(`${runPath(asked.ID)}/ask`, { Name, Data: valueOf(text) }, askWaitMs);
-    question.set({ title: `The answer to ${Name}`, text: <Tree value={Data} /> });
+    question.set({ title: `The reply to ${Name}`, text: <Tree value={Data} /> });
   }
   const fields = { Request: requestsOf(asked)[0] ?? "", "Value, as JSON": "null" };
   question.set({ title: `Ask ${asked.ID}`, text: `It waits for: ${requestsOf(asked).join(", ")}.`, fields, run });

@@ -69,9 +69,7 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
   const lasts = StartedAt !== undefined && (isOpen(record) || (EndedAt ?? 0) > StartedAt);
   const facts = {
     [lasts ? "Started" : "At"]: StartedAt && <Moment at={StartedAt} />,
-    [Kind === "step" || Kind === "loop" || Kind === "map" ? (isOpen(record) ? "So far" : "Took") : "Waited"]: lasts && (
-      <Lasted from={StartedAt} to={EndedAt} />
-    ),
+    [durationTitle(record)]: lasts && <Lasted from={StartedAt} to={EndedAt} />,
     Ended: StartedAt === undefined && EndedAt && <Moment at={EndedAt} />,
     Queued: !!QueuedMs && `${timeSpan(QueuedMs)} for a worker`,
     Attempt: Attempt > 1 && Attempt,
@@ -88,10 +86,21 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
     Items: record.Items && itemsText(record.Items),
     Worker,
     Run: Child && <StateLink id={Child} />,
-    From: From === undefined ? sender && <Party who={sender} /> : From.includes("/") ? <StateLink id={From} /> : From,
+    From: From === undefined ? sender && <Party who={sender} /> : senderLink(From),
     Sent: SentAt && <Moment at={SentAt} />,
   };
   return <Facts of={facts} />;
+}
+
+function durationTitle(record: RecordOut): string {
+  const { Kind } = record;
+  if (Kind !== "step" && Kind !== "loop" && Kind !== "map") return "Waited";
+  return isOpen(record) ? "So far" : "Took";
+}
+
+/** A sender is a run, whose ID has a slash, or the name of a token. */
+function senderLink(from: string) {
+  return from.includes("/") ? <StateLink id={from} /> : from;
 }
 
 /** A value of a plain channel has no sender. The history of the state knows it for the last changes. */
@@ -109,9 +118,10 @@ function Choice({ of, record: { Cases = [], Case, EndedAt, DueAt } }: Pick<Props
     const won = one.Op === "default" ? "won: no other case was ready" : `won${EndedAt ? ` at ${moment(EndedAt)}` : ""}`;
     const rest = one.Op === "time" && DueAt && EndedAt && DueAt > EndedAt ? timeSpan(DueAt - EndedAt) : undefined;
     const lost = rest ? `lost with ${hasOneTimer ? "" : "at least "}${rest} left` : "lost";
+    const outcome = n === Case ? won : lost;
     return (
       <li class={`row spread ${n === Case ? "won" : ""}`}>
-        {caseText(of, one)} <small>{Case === undefined ? "open" : n === Case ? won : lost}</small>
+        {caseText(of, one)} <small>{Case === undefined ? "open" : outcome}</small>
       </li>
     );
   });

@@ -19,7 +19,7 @@ export function Situation({ run }: { run: RunOut }) {
   const { ID, Status, Limit } = run;
   const isWaiting = Status === "waiting";
   const live = useLive((get) => get<WhyOut>(`${statePath(ID)}/why`), isWaiting ? pace.steady : pace.off, run.Version);
-  // The answer can be older than the run.
+  // The response can be older than the run.
   const why = isWaiting && live.data?.Status === "waiting" ? live.data : undefined;
   const blockers = useBlockers(why);
   const links = why?.Circle?.Links ?? why?.Links ?? [];

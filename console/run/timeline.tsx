@@ -1,4 +1,4 @@
-/** The timeline of a run: one page of it as a waterfall, the chosen record beside it, and the values of the run below. */
+/** The timeline of a run: one page as a waterfall, next to it the chosen record, and below it the values of the run. */
 import { useRef } from "preact/hooks";
 import { tokensOf, tokensText } from "../../runs/views/timeline-tokens.js";
 import type { RunOut, TimelineOut } from "../../protocol/runs.js";

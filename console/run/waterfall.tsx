@@ -83,7 +83,7 @@ export function Waterfall({ rows, spent, chosen, choose, fold }: Props) {
   );
 }
 
-/** Keeps the chosen row in sight while the run goes on, until the user scrolls or chooses. */
+/** Keeps the chosen row in sight while the run continues, until the user scrolls or chooses another row. */
 function useFollowing() {
   const ref = useRef<HTMLDivElement>(null);
   const lastTop = useRef(0);
@@ -101,7 +101,10 @@ function useFollowing() {
 function marksOf(stretch: Stretch, n: number): (Omit<Stretch, "from" | "to"> & { text: string })[] {
   const { left, width, isShortened } = stretch;
   if (isShortened) return [{ left, width, isShortened, text: timeSpan(lengthOf([stretch])) }];
-  const textOf = (ms: number) => (n === 0 ? (ms === 0 ? "0" : timeSpan(ms)) : ms === 0 ? "" : `+${timeSpan(ms)}`);
+  const textOf = (ms: number) => {
+    if (n === 0) return ms === 0 ? "0" : timeSpan(ms);
+    return ms === 0 ? "" : `+${timeSpan(ms)}`;
+  };
   return ticksOf(stretch).map(({ ms, ...place }) => ({ ...place, isShortened, text: textOf(ms) }));
 }
 
@@ -134,7 +137,7 @@ function remarkOf({ Kind, Name, Status, Attempt = 1, Items, Child }: RecordRow["
   if (Items) return itemsText(Items);
   if (Attempt > 1) return `attempt ${Attempt}`;
   if (Status === "unread") return Status;
-  // Its key tells a child from the others with the same name. The start of a generated key is enough.
+  // The key of a child tells it from other children with the same name. The start of a generated key is enough.
   const key = Child?.slice(Child.indexOf("/") + 1).replace(/([0-9a-f]{6})[0-9a-f]{26}/, "$1");
   return Name && Kind !== "step" ? [kindText(Kind), key].join(" ").trim() : undefined;
 }

@@ -43,7 +43,7 @@ export function scaleOf(slices: readonly Slice[]): Stretch[] {
     if (last && !last.isShortened && !isShortened) last.to = slice.to;
     else parts.push({ from: slice.from, to: slice.to, isShortened });
   }
-  // Of two shortened times, the longer one is still wider.
+  // The weight grows with the length, so that the longer of two shortened times is still the wider one.
   const weightOf = ({ from, to }: Pick<Slice, "from" | "to">) => Math.log((2 * (to - from)) / shortenedMsMin);
   const weights = [...shortened].reduce((sum, slice) => sum + weightOf(slice), 0);
   const linearMs = lengthOf(slices) - lengthOf([...shortened]);

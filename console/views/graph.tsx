@@ -60,7 +60,7 @@ function part(finding: FindingOut) {
   );
 }
 
-/** Each page of the answer has its own part of a group. */
+/** Each page of the response has its own part of a group. */
 function addUp(parts: GroupOut[]): GroupOut[] {
   const oldestFirst = parts.toSorted((a, b) => a.Since - b.Since);
   return [...Map.groupBy(oldestFirst, ({ States, Op, Chans }) => JSON.stringify([States, Op, Chans])).values()]

@@ -90,11 +90,11 @@ export function Overview() {
 const troublesOf = ({ ID, Reachable, Alarms }: NodeOut) =>
   Reachable
     ? Alarms.map(({ Kind, About }) => `Node ${ID} has the alarm ${Kind}: ${About}`)
-    : `Node ${ID} does not answer.`;
+    : `Node ${ID} does not respond.`;
 
 const nodeColumns: Columns<NodeOut> = {
   Node: ({ ID }) => ID,
-  Role: ({ Role, Reachable }) => (Reachable ? Role : <span class="bad">no answer</span>),
+  Role: ({ Role, Reachable }) => (Reachable ? Role : <span class="bad">no response</span>),
   Log: ({ AppliedIndex }) => number(AppliedIndex),
   Version: ({ Version }) => Version,
   "Disk free": ({ DiskFreeBytes: bytes }) => (bytes === undefined ? "–" : `${(bytes / 1e9).toFixed(1)} GB`),

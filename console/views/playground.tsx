@@ -80,7 +80,7 @@ export function Playground() {
         </div>
         <div class="stack">
           <Command title="Request" method="POST" path={`/select?wait=${waitMs / 1000}`} body={{ Cases, Choice }} />
-          <Section title="Answer">
+          <Section title="Response">
             <pre aria-live="polite">{text ?? "Run the select to see which case fires."}</pre>
           </Section>
         </div>

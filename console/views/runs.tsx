@@ -1,5 +1,6 @@
 /** The list of runs, with counts, filters that are kept in the address, and actions on marked rows. */
 import { useMemo } from "preact/hooks";
+import { present } from "../../protocol/frozen/present.js";
 import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import type { RunSummaryOut } from "../../protocol/runs.js";
 import { pace, startAt, useLive } from "../data/live.js";
@@ -30,13 +31,18 @@ function instant(text: string): number | string {
 
 function filterOf({ q = "", type = "", label = "", since, before }: Record<string, string>): RunFilter {
   const start = type.trim() && `${type.trim()}/`;
-  return {
-    // With a type, the ID may be typed without it.
-    prefix: q.startsWith(start) ? q : start.startsWith(q) ? start : start + q,
-    ...(label.trim() && { label: label.trim().split(/\s*,\s*(?=[^,=]+=)/) }),
-    ...(since && { since: instant(since) }),
-    ...(before && { before: instant(before) }),
-  };
+  return present({
+    prefix: prefixOf(start, q),
+    label: label.trim() ? label.trim().split(/\s*,\s*(?=[^,=]+=)/) : undefined,
+    since: since ? instant(since) : undefined,
+    before: before ? instant(before) : undefined,
+  });
+}
+
+/** If a type is chosen, the user may type the ID with or without that type. */
+function prefixOf(typePrefix: string, typed: string): string {
+  if (typed.startsWith(typePrefix)) return typed;
+  return typePrefix.startsWith(typed) ? typePrefix : typePrefix + typed;
 }
 
 export function Runs() {

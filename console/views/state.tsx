@@ -62,8 +62,8 @@ function Details({ state }: { state: StateOut }) {
 
 function code({ ID, Cases, Result }: SelectOut, why?: WhyOut) {
   const notes = Cases.map((_, n) => {
-    if (Result)
-      return n !== Result.Case ? "withdrawn" : Result.Op === caseOps.recv ? `has ${excerpt(Result.Data)}` : "has fired";
+    if (Result && n !== Result.Case) return "withdrawn";
+    if (Result) return Result.Op === caseOps.recv ? `has ${excerpt(Result.Data)}` : "has fired";
     const { At, Routine, Place = "?", Of } = why?.Waits.find(({ Select, Case }) => Select === ID && Case === n) ?? {};
     if (At) return ["in ", <Countdown at={At} />];
     return Routine ? "always listens here" : Of && (Of === 1 ? "alone in line" : `${Place} of ${number(Of)} in line`);

@@ -25,7 +25,8 @@ function filterOf(text: string): { prefix?: string; label?: string; chan?: strin
 export function States() {
   const { q = "", status = q ? "" : "waiting" } = route.use().query;
   const filter = filterOf(q);
-  const order = filter.prefix || filter.chan ? "id" : ["", "done", "failed"].includes(status) ? "newest" : "oldest";
+  const byAge = ["", "done", "failed"].includes(status) ? "newest" : "oldest";
+  const order = filter.prefix || filter.chan ? "id" : byAge;
   const query = { ...filter, order, status: status || undefined };
   const source = { path: "/state", member: "States", query, from: startAt(filter.prefix) };
   const counted = useLive((get) => readCounts(get, filter), filter.chan ? pace.off : pace.steady, q);

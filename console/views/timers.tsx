@@ -58,8 +58,10 @@ const scheduleColumns: Columns<StateOut> = {
     const plan = `${excerpt(workflow)} ${when}`.replaceAll('"', "");
     return [plan, leftOut("skipped", skippedRuns, lastSkipped), leftOut("missed", missedRuns, lastMissed)];
   },
-  In: ({ Vars: { next, paused } = {} }) =>
-    typeof next === "string" && Date.parse(next) ? <Countdown at={Date.parse(next)} /> : paused ? "paused" : "never",
+  In: ({ Vars: { next, paused } = {} }) => {
+    if (typeof next === "string" && Date.parse(next)) return <Countdown at={Date.parse(next)} />;
+    return paused ? "paused" : "never";
+  },
   Actions: ({ ID, Vars: { paused, times } = {} }) => {
     if (times === undefined) return null;
     const button = (text: string, verb: "trigger" | "pause" | "resume") => {

@@ -1,4 +1,4 @@
-/** The top of a state's page: why it does not go on, and what helps. */
+/** The top of a state's page: why the state does not continue, and what helps. */
 import type { StateOut } from "../../protocol/responses.js";
 import { explain } from "../../runs/views/explanation.js";
 import { isRunData } from "../../runs/format/format.js";

@@ -116,7 +116,10 @@ const queueColumns: Columns<QueueOut> = {
 const limitColumns: Columns<LimitRow> = {
   Limit: ({ space, rule }) => [<span class="name">{rule.name}</span>, space && <small> in {space.slice(0, -1)}</small>],
   Kind: ({ rule }) => rule.kind,
-  For: ({ rule, key }) => (key !== undefined ? `key ${key}` : rule.isKeyed ? "each key" : "all"),
+  For: ({ rule, key }) => {
+    if (key !== undefined) return `key ${key}`;
+    return rule.isKeyed ? "each key" : "all";
+  },
   Value: ({ bound }) => (bound.count === 0 ? <span class="bad">{boundText(bound)}</span> : boundText(bound)),
   Declared: ({ rule }) => boundText(rule.declared),
 };

@@ -106,18 +106,18 @@ def fork(
     namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None, force: bool
 ) -> Call[Started]:
     body = _fork_body(namespace, id, key, from_, version, force)
-    answer = yield Request("POST", namespace.path("run", id, "fork"), body=body)
-    for warning in answer.body.get("Warnings", []):
+    response = yield Request("POST", namespace.path("run", id, "fork"), body=body)
+    for warning in response.body.get("Warnings", []):
         log.warning("%s", warning)
-    return Started(namespace.local(answer.body["ID"]), answer.status == 201)
+    return Started(namespace.local(response.body["ID"]), response.status == 201)
 
 
 def preview_fork(
     namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None, force: bool
 ) -> Call[RetryPlan]:
     body = _fork_body(namespace, id, key, from_, version, force)
-    answer = yield Request("POST", namespace.path("run", id, "fork") + "/preview", body=body)
-    return read(RetryPlan, answer.body, namespace)
+    response = yield Request("POST", namespace.path("run", id, "fork") + "/preview", body=body)
+    return read(RetryPlan, response.body, namespace)
 
 
 def _fork_body(
@@ -144,8 +144,8 @@ def _repair(
     sending: Sending | None = None,
 ) -> Call[RetryPlan]:
     request = Request("POST", namespace.path("run", id, verb), body=body, headers=once(request_id))
-    answer = yield from (sending or Sending(namespace)).send(request)
-    return read(RetryPlan, answer.body, namespace)
+    response = yield from (sending or Sending(namespace)).send(request)
+    return read(RetryPlan, response.body, namespace)
 
 
 def change_runs(
@@ -197,11 +197,11 @@ def change_runs(
     refused: dict[str, SlctError] = {}
     cursor = None
     while True:
-        answer = yield from sending.send(
+        response = yield from sending.send(
             Request("POST", f"/run/{verb}", body=body | given(Cursor=cursor), headers=same_id)
         )
-        changed += map(namespace.local, answer.body["Changed"])
-        for one in answer.body["Refused"]:
+        changed += map(namespace.local, response.body["Changed"])
+        for one in response.body["Refused"]:
             refused[namespace.local(one["ID"])] = SlctError(one["Error"]["Code"], one["Error"]["Message"])
-        if not (cursor := answer.body["Cursor"]):
+        if not (cursor := response.body["Cursor"]):
             return ChangedRuns(dry_run, changed, refused)

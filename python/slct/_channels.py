@@ -38,15 +38,15 @@ def send(
     """Waits until a receiver or the buffer takes the value. Raises `not_ready` after `timeout`, and `closed`."""
     case, path = _cases.send(chan, value), namespace.path("channel", chan, "send")
     body = {"Data": namespace.codecs.encode_for_channel(case.data)}
-    answer = yield Request("POST", path, body=body, headers=once(request_id), wait=seconds(timeout))
-    read_result(namespace.codecs, case, answer.body)
+    response = yield Request("POST", path, body=body, headers=once(request_id), wait=seconds(timeout))
+    read_result(namespace.codecs, case, response.body)
 
 
 def recv(namespace: Namespace, chan: str, returns: Any = Any, *, timeout: Duration | None = None) -> Call[Received]:
     """Waits for a value, and converts it to the type `returns`. Raises `not_ready` after `timeout`."""
     path = namespace.path("channel", chan, "recv")
-    answer = yield Request("POST", path, wait=seconds(timeout), receives={namespace.whole(chan): 0})
-    return read_result(namespace.codecs, _cases.recv(chan, returns), answer.body)
+    response = yield Request("POST", path, wait=seconds(timeout), receives={namespace.whole(chan): 0})
+    return read_result(namespace.codecs, _cases.recv(chan, returns), response.body)
 
 
 def make_channel(namespace: Namespace, chan: str, buffer: int) -> Call[None]:
@@ -56,8 +56,8 @@ def make_channel(namespace: Namespace, chan: str, buffer: int) -> Call[None]:
 
 def get_channel(namespace: Namespace, chan: str) -> Call[ChannelInfo]:
     """Reads the counts of a channel. Raises `not_found` if nobody uses the channel."""
-    answer = yield Request("GET", namespace.path("channel", chan))
-    return read(ChannelInfo, answer.body, namespace)
+    response = yield Request("GET", namespace.path("channel", chan))
+    return read(ChannelInfo, response.body, namespace)
 
 
 def close_channel(

@@ -16,7 +16,7 @@ from ._codecs import Codecs
 from ._errors import SlctError
 from ._interceptors import Hooks, Interceptor
 from ._receives import Receive, Receives
-from ._request import Answer, Call, Duration, Request, drive, resume, seconds
+from ._request import Call, Duration, NodeResponse, Request, drive, resume, seconds
 from ._responses import RetryPlan
 from ._runs import ASK_SECONDS, Caller, Started, Until
 from ._settings import Verify, read_settings
@@ -106,7 +106,7 @@ class BaseClient:
         return self._receives_by_pid[pid]
 
     @contextmanager
-    def _sending(self, request: Request) -> Iterator[Coroutine[Any, Any, Answer]]:
+    def _sending(self, request: Request) -> Iterator[Coroutine[Any, Any, NodeResponse]]:
         """Yields the coroutine that sends the request. A value that it takes for a cancelled caller is saved."""
         if not request.receives:
             yield self._transport.send(request)
@@ -249,19 +249,19 @@ class Client(BaseClient):
 
     def _drive(self, call: Call[T]) -> T:
         refuse_in_workflow("a client")
-        answer: Answer | SlctError | None = None
+        response: NodeResponse | SlctError | None = None
         # After an interruption, the hooks of the call must end here, and not in the garbage collector.
         with closing(call):
             while True:
                 try:
-                    request = resume(call, answer)
+                    request = resume(call, response)
                 except StopIteration as end:
                     return end.value  # type: ignore[no-any-return]
                 try:
                     with self._sending(request) as sending:
-                        answer = _background.run(sending)
+                        response = _background.run(sending)
                 except SlctError as error:
-                    answer = error
+                    response = error
 
 
 @dataclass(frozen=True)
@@ -315,7 +315,7 @@ class Run(Generic[Out]):
         headers: Mapping[str, str] | None = None,
         request_id: str | None = None,
     ) -> Any:
-        """Sends a request, which the workflow takes with `slct.request(name)`, and returns the answer as `returns`.
+        """Sends a request, which the workflow takes with `slct.request(name)`, and returns the reply as `returns`.
 
         Raises Failure if the workflow refuses the request. After `not_ready` the request has no effect. After `timeout`
         the run may have taken it: repeat it with the same `request_id`. Also raises `invalid_value`, `unanswered` and
@@ -493,7 +493,7 @@ class AsyncClient(BaseClient):
         with closing(call):
             return await drive(call, self._send)
 
-    async def _send(self, request: Request) -> Answer:
+    async def _send(self, request: Request) -> NodeResponse:
         with self._sending(request) as sending:
             return await asyncio.wrap_future(_background.submit(sending))
 

@@ -230,7 +230,7 @@ class _Keeper:
             self._write(options)
             first = self.read()
             if first is None:
-                said = " ".join(self._said) or f"no answer within {START_MAX} s"
+                said = " ".join(self._said) or f"no response within {START_MAX} s"
                 raise SlctError("unreachable", f"`{shlex.join(command)}` has failed: {said}. {_HELP}")
             if "Error" in first:
                 raise SlctError(first["Code"], _with_own_names(first["Error"]))

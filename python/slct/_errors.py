@@ -22,7 +22,7 @@ _FRAME = re.compile(r"(?:(?P<name>.*?) \()?(?P<file>.*?):(?P<line>\d{1,9})(?::\d
 
 
 class SlctError(Exception):
-    """The service or this package has refused a call, or no node has answered. Branch on `code`.
+    """The service or this package has refused a call, or no node has responded. Branch on `code`.
 
     The codes are those of the HTTP API, and `unreachable`, `bad_answer`, `node_too_old` and `invalid_value`. After
     `unreachable`, `timeout` and `node_too_old`, a change may have taken effect.

@@ -1,6 +1,6 @@
 """Decides where and when a request is sent next. It has no I/O and no clock.
 
-After a 502, 503, 504 or no answer, the next node is tried at once.
+After a 502, 503, 504 or no response, the next node is tried at once.
 When all have failed, a pause follows. This is safe because all attempts have the same Request-Id.
 """
 
@@ -13,7 +13,7 @@ from random import Random
 from typing import Any
 
 from ._errors import SlctError
-from ._request import Answer, Request
+from ._request import NodeResponse, Request
 
 # All times are seconds. One leg of a wait is shorter than the limit of the service and of most proxies.
 LEG_MAX = 40.0
@@ -99,8 +99,8 @@ class Failover:
         limit = min(wait + ATTEMPT_MAX, self._deadline - now) + self._request.transfer
         return Attempt(self._endpoint, wait, limit, now - self._began)
 
-    def judge(self, outcome: Response | Failed, now: float) -> Answer | Pause:
-        """Gives the answer, or the pause before the next attempt. Raises the error that ends the request."""
+    def judge(self, outcome: Response | Failed, now: float) -> NodeResponse | Pause:
+        """Gives the response, or the pause before the next attempt. Raises the error that ends the request."""
         if isinstance(outcome, Failed):
             self._nodes.leave(self._endpoint)
             return self._pause(outcome, now)
@@ -115,7 +115,7 @@ class Failover:
             self._nodes.prefer(self._endpoint)
         if not isinstance(read, SlctError):
             warning = outcome.headers.get("slct-warning")
-            return Answer(outcome.status, read, warning, now - self._began, self._is_repeated)
+            return NodeResponse(outcome.status, read, warning, now - self._began, self._is_repeated)
         if not _is_end_of_wait(read) or now >= self._began + self._request.wait:
             raise read
         # A node that is about to stop ends its waits early.
@@ -154,12 +154,12 @@ def is_served(outcome: Response | Failed) -> bool:
 
 
 def _is_end_of_wait(error: SlctError) -> bool:
-    """Nothing was ready, or a run has taken a request and has not answered. No other node would know more."""
+    """Nothing was ready, or a run has taken a request and has not replied. No other node would know more."""
     return error.code == "not_ready" or (error.code == "timeout" and error.details.get("reason") == "taken")
 
 
 def _is_too_old(response: Response) -> bool:
-    """Every node sends Slct-Index, and a supported one also its cluster version. An answer of a proxy has neither."""
+    """Every node sends Slct-Index, and a supported one also its cluster version. A response of a proxy has neither."""
     return "slct-index" in response.headers and "slct-cluster-version" not in response.headers
 
 
@@ -176,7 +176,7 @@ def read_response(endpoint: str, response: Response, *, is_download: bool = Fals
     status, headers = response.status, response.headers
     if is_download and status == 200:
         return response.content
-    error = SlctError("bad_answer", f"{endpoint} gave an answer of status {status} that is not the service's", status)
+    error = SlctError("bad_answer", f"{endpoint} gave a response of status {status} that is not the service's", status)
     try:
         body = json.loads(response.content)
     except ValueError:
@@ -193,7 +193,7 @@ def read_response(endpoint: str, response: Response, *, is_download: bool = Fals
 
 
 def _retry_after(headers: Mapping[str, str]) -> float:
-    """The header has seconds or a date. The clocks may differ, so a date counts from that of the answer."""
+    """The header has seconds or a date. The clocks may differ, so a date counts from that of the response."""
     text = headers.get("retry-after", "")
     with suppress(ValueError, TypeError, KeyError):
         if text.isdecimal():

@@ -20,7 +20,7 @@ from ._forms import (
     to_json,
     write_bytes,
 )
-from ._request import Answer, Call, Namespace, Request, given
+from ._request import Call, Namespace, NodeResponse, Request, given
 
 MEBIBYTE = 1024 * 1024
 # A value of more bytes goes to the store, if the nodes have one.
@@ -148,12 +148,12 @@ def upload(namespace: Namespace, large: Large) -> Call[dict[str, Any] | None]:
     query = given(namespace=namespace.prefix.removesuffix(":") or None)
     transfer = len(large.content) / BYTES_PER_SECOND
     try:
-        answer = yield Request("PUT", f"/value/{large.sha256}", query, content=large.content, transfer=transfer)
+        response = yield Request("PUT", f"/value/{large.sha256}", query, content=large.content, transfer=transfer)
     except SlctError as error:
         if error.status != 413:
             raise
         raise _refusal(f"{large.subject}; {error.message if error.code == 'too_large' else _BY_PROXY}") from None
-    return large.reference(answer.body["Key"])
+    return large.reference(response.body["Key"])
 
 
 def _has_store() -> Call[bool]:
@@ -223,7 +223,7 @@ class Sending:
         self._inline.append(packed)
         return self.codecs.encode(packed.inline())
 
-    def send(self, request: Request) -> Call[Answer]:
+    def send(self, request: Request) -> Call[NodeResponse]:
         """A refusal for its size names the value, its size, and what to do."""
         try:
             return (yield request)

@@ -25,7 +25,7 @@ from ._workflows.coding import decode_if_possible
 
 log = logging.getLogger("slct.worker")
 
-# In seconds. The answer to a renewal tells of a cancellation, so renewals are far more frequent than the lease needs.
+# In seconds. The response to a renewal tells of a cancellation, so renewals are far more frequent than the lease needs.
 RENEW_EVERY = 1.0
 # A function that ends within this time needs no heartbeat to tell its rate that it has begun.
 BEGIN_PAUSE = 0.02
@@ -249,15 +249,17 @@ class Lease:
         if beat is not self._sent_beat and beat[1] is not None and not self._is_refused:
             body["Details"] = self._codecs.encode(beat[1])
         try:
-            answer = await self._transport.send(self._requests.about(self._wire, "heartbeat", body, max(1, retry_for)))
+            response = await self._transport.send(
+                self._requests.about(self._wire, "heartbeat", body, max(1, retry_for))
+            )
         except SlctError as error:
             if error.status in (400, 413) and "Details" in body:
                 self._is_refused = True
                 log.error("The heartbeats of %s go on without details: %s", self._task.id, error)
             raise
         self._sent_beat = beat
-        self._lease_end = time.monotonic() + answer.body["LeaseMs"] / 1000
-        if answer.body["Cancelled"] and self._verdict is None:
+        self._lease_end = time.monotonic() + response.body["LeaseMs"] / 1000
+        if response.body["Cancelled"] and self._verdict is None:
             log.info("Task %s is cancelled", self._task.id)
             self._verdict = failed("cancelled", f"{self._task.activity} was cancelled", is_final=True)
             self._cancel()
@@ -286,8 +288,8 @@ class Lease:
         body = outcome.body
         if "Error" in body:
             body = {**body, "Error": self._codecs.encode_error(body["Error"])}
-        answer = await self._transport.send(self._requests.about(self._wire, outcome.action, body, retry_for))
-        self.stored = outcome.action, answer.body["Status"]
+        response = await self._transport.send(self._requests.about(self._wire, outcome.action, body, retry_for))
+        self.stored = outcome.action, response.body["Status"]
 
 
 def _in_place_of(refused: Outcome, refusal: SlctError) -> Outcome:

@@ -1,6 +1,6 @@
 """Notices that the event loop of the program makes no progress, and logs the code that blocks it.
 
-The session, the leases and the pulses have other threads, so they would keep a blocked worker alive for ever.
+The session, the leases and the heartbeats have other threads, so they would keep a blocked worker alive for ever.
 """
 
 import asyncio
@@ -94,11 +94,11 @@ class Progress:
     def _ask(self) -> None:
         if not self._is_asked:
             self._is_asked = True
-            # A loop that is closed never answers, which is the truth.
+            # A loop that is closed never responds, which is the truth.
             with suppress(RuntimeError):
-                self._loop.call_soon_threadsafe(self._answer)
+                self._loop.call_soon_threadsafe(self._respond)
 
-    def _answer(self) -> None:
+    def _respond(self) -> None:
         self._is_asked = False
         self.note()
 

@@ -27,7 +27,7 @@ class Requests:
     lease: float
 
     def poll(self, queue: str, serves: str, most: int, *, waits: bool) -> Request:
-        """After a lost answer it returns at once, so that the worker can look for the tasks that were in it."""
+        """After a lost response it returns at once, so that the worker can look for the tasks that were in it."""
         query = {"serves": serves, "max": most, "lease": self.lease}
         request = self._request(Request("GET", self.namespace.path("queue", queue, "poll"), query))
         headers = {**request.headers, "slct-values": "true", "slct-begun": "true"}

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 from . import _background
 from ._errors import SlctError
-from ._request import Answer, Namespace, Request
+from ._request import Namespace, NodeResponse, Request
 
 log = logging.getLogger("slct")
 
@@ -42,13 +42,13 @@ class Receive:
         self.request = replace(request, headers={"request-id": uuid.uuid4().hex, **request.headers})
         self.task: asyncio.Task[Any] | None = None
         self.is_sent = False
-        self.answer: Answer | None = None
+        self.response: NodeResponse | None = None
 
 
 class Receives:
     """The receives of one client in one process."""
 
-    def __init__(self, send: Callable[[Request], Awaitable[Answer]]) -> None:
+    def __init__(self, send: Callable[[Request], Awaitable[NodeResponse]]) -> None:
         self.pid = os.getpid()
         self._send = send
         # The oldest is first.
@@ -56,21 +56,21 @@ class Receives:
         self._searches: dict[asyncio.Task[None], Receive] = {}
         self._returns: dict[asyncio.Task[None], Result] = {}
 
-    async def receive(self, one: Receive) -> Answer:
+    async def receive(self, one: Receive) -> NodeResponse:
         one.task = asyncio.current_task()
         cases = one.request.receives
         if earlier := [task for task, other in self._searches.items() if cases.keys() & other.request.receives.keys()]:
             await asyncio.wait(earlier)
         if result := next((kept for kept in self._kept if kept["Chan"] in cases), None):
             self._take(result)
-            one.answer = Answer(200, {**result, "Case": cases[result["Chan"]]}, None, 0, False)
+            one.response = NodeResponse(200, {**result, "Case": cases[result["Chan"]]}, None, 0, False)
         else:
             one.is_sent = True
-            one.answer = await self._send(one.request)
-        return one.answer
+            one.response = await self._send(one.request)
+        return one.response
 
     def abandon(self, one: Receive) -> None:
-        """The caller will not get the answer. Any thread may call this."""
+        """The caller will not get the response. Any thread may call this."""
         _busy.add(self)
         _background.loop().call_soon_threadsafe(lambda: self._start(self._search(one), self._searches, one))
 
@@ -89,12 +89,12 @@ class Receives:
         if one.task is not None:
             one.task.cancel()
             await asyncio.wait([one.task])
-        answer = one.answer or (await self._repeat(one.request) if one.is_sent else None)
-        if answer is not None and answer.body["Ok"] and answer.body["Op"] == _RECV:
-            self._kept.insert(len(self._kept) if one.is_sent else 0, answer.body)
-            asyncio.get_running_loop().call_later(KEPT_FOR, self._return, answer.body)
+        response = one.response or (await self._repeat(one.request) if one.is_sent else None)
+        if response is not None and response.body["Ok"] and response.body["Op"] == _RECV:
+            self._kept.insert(len(self._kept) if one.is_sent else 0, response.body)
+            asyncio.get_running_loop().call_later(KEPT_FOR, self._return, response.body)
 
-    async def _repeat(self, request: Request) -> Answer | None:
+    async def _repeat(self, request: Request) -> NodeResponse | None:
         # The cases of a select must not fire now.
         body = request.body and _NEVER_READY
         try:
@@ -116,10 +116,10 @@ class Receives:
     async def _send_back(self, result: Result) -> None:
         path = Namespace("").path("channel", result["Chan"], "send")
         try:
-            answer = await self._send(Request("POST", path, body={"Data": result.get("Data")}, wait=math.inf))
+            response = await self._send(Request("POST", path, body={"Data": result.get("Data")}, wait=math.inf))
         except SlctError:
-            answer = None
-        if answer is None or not answer.body["Ok"]:
+            response = None
+        if response is None or not response.body["Ok"]:
             # Only the next receive of this client can still get it.
             self._kept.append(result)
 

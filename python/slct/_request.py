@@ -1,4 +1,4 @@
-"""Requests and answers as plain data, and the names and times in them."""
+"""Requests and responses as plain data, and the names and times in them."""
 
 import json
 import math
@@ -39,7 +39,7 @@ class Request:
     is_urgent: bool = False
     # The bytes of an upload, in place of `body`.
     content: bytes | None = field(default=None, repr=False)
-    # The body of its answer is bytes, and not JSON.
+    # The body of its response is bytes, and not JSON.
     is_download: bool = False
     # The seconds that each attempt gets on top, for the size of an upload or a download.
     transfer: float = 0
@@ -48,7 +48,7 @@ class Request:
 
 
 @dataclass(frozen=True)
-class Answer:
+class NodeResponse:
     status: int
     body: Any
     warning: str | None
@@ -58,29 +58,29 @@ class Answer:
     is_repeated: bool
 
 
-Call: TypeAlias = Generator[Request, Answer, T]
-"""A call without its I/O. It yields requests, and is sent their answers. A refusal is raised at the yield."""
+Call: TypeAlias = Generator[Request, NodeResponse, T]
+"""A call without its I/O. It yields requests, and is sent their responses. A refusal is raised at the yield."""
 
 
-def resume(call: Call[T], answer: Answer | SlctError | None) -> Request:
+def resume(call: Call[T], response: NodeResponse | SlctError | None) -> Request:
     """The next request of a call, or with None its first one. Raises StopIteration with its result."""
-    if isinstance(answer, SlctError):
-        return call.throw(answer)
-    return next(call) if answer is None else call.send(answer)
+    if isinstance(response, SlctError):
+        return call.throw(response)
+    return next(call) if response is None else call.send(response)
 
 
-async def drive(call: Call[T], send: Callable[[Request], Awaitable[Answer]]) -> T:
+async def drive(call: Call[T], send: Callable[[Request], Awaitable[NodeResponse]]) -> T:
     """Makes the requests of a call with `send`, and returns its result."""
-    answer: Answer | SlctError | None = None
+    response: NodeResponse | SlctError | None = None
     while True:
         try:
-            request = resume(call, answer)
+            request = resume(call, response)
         except StopIteration as end:
             return end.value  # type: ignore[no-any-return]
         try:
-            answer = await send(request)
+            response = await send(request)
         except SlctError as error:
-            answer = error
+            response = error
 
 
 @dataclass(frozen=True)

@@ -163,8 +163,8 @@ def start_and_tell(
         packed = pack(input, "input", f"The input of {run_id}")
         body = (yield from _tell_body(sending, inbox, data, of_signal)) | given(Start=first, IfEnded=if_ended)
         first["Input"] = yield from sending.write(packed)
-        answer = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
-    return Started(run_id, answer.body["Created"], returns)
+        response = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
+    return Started(run_id, response.body["Created"], returns)
 
 
 def add_event(
@@ -245,8 +245,8 @@ def _values_in(codecs: Codecs, stored: dict[str, Any]) -> dict[str, Any]:
 
 def get(namespace: Namespace, id: str) -> Call[RunInfo]:
     """Reads the run as it is now."""
-    answer = yield Request("GET", namespace.path("run", id))
-    return read(RunInfo, (yield from _decoded(namespace, answer.body)), namespace)
+    response = yield Request("GET", namespace.path("run", id))
+    return read(RunInfo, (yield from _decoded(namespace, response.body)), namespace)
 
 
 def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None, declared: Any = Any) -> Call[Any]:
@@ -256,10 +256,10 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
     path, left = namespace.path("run", id), seconds(timeout)
     query: dict[str, Any] = {"until": "ended"}
     while True:
-        answer = yield Request("GET", path, query, wait=left, limit=left + OVERTIME_MAX)
-        has_ended = answer.body["Status"] in _ENDED
-        run = read(RunInfo, (yield from _decoded(namespace, answer.body)) if has_ended else answer.body, namespace)
-        left -= answer.elapsed
+        response = yield Request("GET", path, query, wait=left, limit=left + OVERTIME_MAX)
+        has_ended = response.body["Status"] in _ENDED
+        run = read(RunInfo, (yield from _decoded(namespace, response.body)) if has_ended else response.body, namespace)
+        left -= response.elapsed
         if run.status in _ENDED and returns is Any:
             return decode_whole((yield from receive(namespace.codecs, _output(run))), declared, "result")
         if run.status in _ENDED:
@@ -311,14 +311,14 @@ def ask(
     request_id: str | None,
 ) -> Call[Any]:
     if isinstance(returns, int | float):
-        raise TypeError(f"ask takes the type of the answer after the value. For a time limit, write timeout={returns}")
+        raise TypeError(f"ask takes the type of the reply after the value. For a time limit, write timeout={returns}")
     path, sending = caller.path("run", id, "ask"), Sending(caller, id)
     with caller.intercept("tell", id, data, headers) as sent:
         body = {"Name": name, **given(Headers=_headers(caller.codecs, sent))}
         body["Data"] = yield from sending.write(pack(data, "data", f"The request {name}"))
         try:
             # An attempt that has no time left must say so, because this route waits by default.
-            answer = yield from sending.send(
+            response = yield from sending.send(
                 Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
             )
         except SlctError as error:
@@ -328,7 +328,7 @@ def ask(
             if message != error.message:
                 raise SlctError(error.code, message, error.status, error.details) from None
             raise
-        return (yield from read_value(caller, answer.body["Data"], returns, "answer"))
+        return (yield from read_value(caller, response.body["Data"], returns, "reply"))
 
 
 def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout: Duration | None) -> Call[Any]:
@@ -337,9 +337,9 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
     path, left = namespace.path("run", id), seconds(timeout)
     request = Request("GET", path, limit=left + OVERTIME_MAX)
     while True:
-        answer = yield request
-        run = read(RunInfo, answer.body, namespace)
-        left -= answer.elapsed
+        response = yield request
+        run = read(RunInfo, response.body, namespace)
+        left -= response.elapsed
         if until is None or (until in run.vars if isinstance(until, str) else until(run.vars)):
             return decode(run.vars, returns, "vars")
         if run.status in _ENDED or left <= 0:
@@ -408,8 +408,8 @@ def pages(path: str, query: Mapping[str, Any], member: str, limit: int | None) -
     items: list[Any] = []
     cursor = None
     while limit is None or len(items) < limit:
-        answer = yield Request("GET", path, {**query, **given(cursor=cursor)})
-        items += answer.body[member]
-        if not (cursor := answer.body["Cursor"]):
+        response = yield Request("GET", path, {**query, **given(cursor=cursor)})
+        items += response.body[member]
+        if not (cursor := response.body["Cursor"]):
             break
     return items[:limit]

@@ -1,7 +1,7 @@
 """The calls about schedules, without their I/O. They are the methods of both clients.
 
 A schedule is a keyed object of the TypeScript SDK, which the host of a worker runs. Each change is a message to it, and
-a message is a run whose result is the answer.
+a message is a run whose result is the reply.
 """
 
 import re
@@ -20,7 +20,7 @@ from ._request import Call, Duration, Namespace, Request, check_type, given, ins
 from ._runs import Caller
 from ._workflows.definitions import Schedule, Target
 
-ANSWER_SECONDS = 30
+RESPONSE_SECONDS = 30
 EVERY_MIN = 1
 # The limits of the service. It would refuse each run, long after the schedule was set.
 ID_BYTES_MAX = 180
@@ -65,10 +65,10 @@ class ScheduleInfo:
     last_missed: datetime | None = None
 
 
-def set_schedule(caller: Caller, schedule: Schedule, *, timeout: Duration | None = ANSWER_SECONDS) -> Call[None]:
+def set_schedule(caller: Caller, schedule: Schedule, *, timeout: Duration | None = RESPONSE_SECONDS) -> Call[None]:
     """Creates or changes a schedule. It has no effect if the schedule is unchanged, and does not end a pause.
 
-    A worker with `scheduler=True` or with `schedules` executes each change of a schedule. If none answers within
+    A worker with `scheduler=True` or with `schedules` executes each change of a schedule. If none responds within
     `timeout`, the call raises `not_ready`, and still takes effect when one comes.
     """
     if not isinstance(schedule, Schedule):
@@ -91,18 +91,18 @@ def list_schedules(namespace: Namespace, prefix: str = "") -> Call[list[Schedule
     return [_read(state, namespace) for state in states if _is_set(state)]
 
 
-def pause_schedule(caller: Caller, name: str, *, timeout: Duration | None = ANSWER_SECONDS) -> Call[None]:
+def pause_schedule(caller: Caller, name: str, *, timeout: Duration | None = RESPONSE_SECONDS) -> Call[None]:
     """Lets the schedule start no more runs. Raises `not_found`."""
     yield from _ask(caller, name, "pause", None, timeout)
 
 
-def resume_schedule(caller: Caller, name: str, *, timeout: Duration | None = ANSWER_SECONDS) -> Call[None]:
+def resume_schedule(caller: Caller, name: str, *, timeout: Duration | None = RESPONSE_SECONDS) -> Call[None]:
     """Continues a paused schedule with its next time from now. Raises `not_found`."""
     yield from _ask(caller, name, "resume", None, timeout)
 
 
 def trigger_schedule(
-    caller: Caller, name: str, *, at: datetime | None = None, timeout: Duration | None = ANSWER_SECONDS
+    caller: Caller, name: str, *, at: datetime | None = None, timeout: Duration | None = RESPONSE_SECONDS
 ) -> Call[str | None]:
     """Starts a run now, even during a pause. Returns its ID, or None if `overlap` skips it. Raises `not_found`.
 
@@ -110,21 +110,21 @@ def trigger_schedule(
     `bad_request` if it is not a past time of the schedule.
     """
     id: str | None
-    # A trigger whose answer the client cannot decode would seem to fail, although it has started its run.
+    # A trigger whose response the client cannot decode would seem to fail, although it has started its run.
     data = ((yield from _state_of(caller, name)) or {}).get("Data") or {}
     if "codec" in data:
         caller.codecs.decode_envelope(data)
     if at is None:
         id = yield from _ask(caller, name, "trigger", None, timeout)
         return id
-    answer = yield from _ask(caller, name, "due", {"repeat": instant(at)}, timeout)
-    if answer is None:
+    response = yield from _ask(caller, name, "due", {"repeat": instant(at)}, timeout)
+    if response is None:
         raise SlctError("bad_request", "No run has started, because the scheduler of release 0.4 cannot trigger a time")
-    id = answer["id"]
+    id = response["id"]
     return id
 
 
-def remove_schedule(caller: Caller, name: str, *, timeout: Duration | None = ANSWER_SECONDS) -> Call[None]:
+def remove_schedule(caller: Caller, name: str, *, timeout: Duration | None = RESPONSE_SECONDS) -> Call[None]:
     """Ends a schedule, if it exists. Runs that have started continue, and a queued run does not start."""
     yield from _ask_anyway(caller, name, "remove", None, timeout)
     yield from _delete_if_empty(caller, name)
@@ -222,7 +222,7 @@ def _ask(caller: Caller, name: str, verb: str, input: dict[str, Any] | None, tim
     except SlctError as error:
         if error.code != "not_ready":
             raise
-        problem = f"The change of the schedule {name} has got no answer, and stays in its queue"
+        problem = f"The change of the schedule {name} has got no response, and stays in its queue"
         advice = "Does a worker have `scheduler=True`?"
         raise SlctError("not_ready", f"{problem}. {advice} ({error.message})", details=error.details) from None
 

@@ -23,7 +23,7 @@ from ._transport import Transport
 
 log = logging.getLogger("slct.worker")
 
-# In seconds: the pause after a failed poll; at a stop, the time for answers that are on their way, and for releases.
+# In seconds: the pause after a failed poll; at a stop, the time for responses that are on their way, and for releases.
 POLL_PAUSE = 1.0
 LAST_POLLS_MAX = 0.5
 RELEASES_MAX = 2.0
@@ -142,7 +142,7 @@ class Session:
             has_worked, has_failed = True, False
 
     async def _poll(self, queue: str, serves: str, *, waits: bool) -> tuple[bool, bool]:
-        """Returns whether the queue is empty now, and whether the answer of an attempt may be lost."""
+        """Returns whether the queue is empty now, and whether the response of an attempt may be lost."""
         async with self._turn:
             while self._free == 0:
                 self._freed.clear()
@@ -153,15 +153,15 @@ class Session:
             reserved = 0 if waits else most
             self._free -= reserved
         try:
-            answer = await self._transport.send(self._requests.poll(queue, serves, most, waits=waits))
+            response = await self._transport.send(self._requests.poll(queue, serves, most, waits=waits))
         finally:
-            self._give_back(reserved)
-        self._warn(queue, answer.warning)
+            self._release_slots(reserved)
+        self._warn(queue, response.warning)
         if self._metrics is not None:
-            self._metrics.polled("work" if answer.body else "none")
-        surplus = [task for task in answer.body if not self._begin(queue, task)]
+            self._metrics.polled("work" if response.body else "none")
+        surplus = [task for task in response.body if not self._begin(queue, task)]
         await asyncio.gather(*map(self._release, surplus))
-        return len(answer.body) < most, answer.is_repeated
+        return len(response.body) < most, response.is_repeated
 
     def _begin(self, queue: str, task: dict[str, Any]) -> bool:
         if self._free == 0 or self._stopping.is_set() or self._progress.is_stalled:
@@ -185,9 +185,9 @@ class Session:
             if metrics is not None:
                 _count(metrics, queue, task["Activity"], lease)
             # A function that ignores its cancellation keeps its slot.
-            ended.add_done_callback(lambda _: self._give_back(1))
+            ended.add_done_callback(lambda _: self._release_slots(1))
 
-    def _give_back(self, slots: int) -> None:
+    def _release_slots(self, slots: int) -> None:
         self._free += slots
         self._freed.set()
 
@@ -204,7 +204,7 @@ class Session:
             )
 
     async def _release_unknown(self, queue: str) -> None:
-        """Releases the tasks that were in a lost answer. No poll of this queue may be under way."""
+        """Releases the tasks that were in a lost response. No poll of this queue may be under way."""
         cursor = None
         while True:
             known = set(self._held)

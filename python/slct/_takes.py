@@ -1,7 +1,7 @@
 """Limits, and the selects that take places at them, without their I/O.
 
 Only a state can hold a place, so such a select makes one, and keeps its lock. If the program dies, the lease runs out
-and the state is paused. That revokes the place: no commit has confirmed it, because it came after the hand-out.
+and the state is paused. That revokes the place: no commit has confirmed it, because it came after the delivery.
 """
 
 import uuid
@@ -47,7 +47,7 @@ def put_limit(
 
 
 def free(namespace: Namespace, place: Place) -> Call[None]:
-    """Gives back the place of a take. A rate still counts it for one period. A second call has no effect."""
+    """Releases the place of a take. A rate still counts it for one period. A second call has no effect."""
     if not isinstance(place, Place):
         raise SlctError("bad_request", "free needs the place that a take has got. A select has it as its value")
     path = namespace.path("state", HOLDER_PREFIX + place.name.removeprefix(PLACE_PREFIX))

@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from ._errors import SlctError
 from ._forms import MARK, hash_in, is_encoded_for_channel, references_in, revive, to_json
 from ._large import Large, download, upload
-from ._request import Answer, Call, Namespace, Request, drive
+from ._request import Call, Namespace, NodeResponse, Request, drive
 from ._transport import Transport
 
 T = TypeVar("T")
@@ -115,5 +115,5 @@ class Transfers:
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_MAX)
 
-    async def _send(self, request: Request) -> Answer:
+    async def _send(self, request: Request) -> NodeResponse:
         return await self._transport.send(replace(request, retry_for=TRY_MAX, is_urgent=True))

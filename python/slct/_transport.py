@@ -19,14 +19,14 @@ import httpx
 
 from ._errors import SlctError
 from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served
-from ._request import Answer, Request, to_bytes
+from ._request import NodeResponse, Request, to_bytes
 from ._settings import Settings
 from ._turns import Turns
 from ._unreachable import not_running, unreachable
 
 log = logging.getLogger("slct")
 
-# While a request waits, its node is asked for its health so often, and has so long to answer. In seconds.
+# While a request waits, its node is asked for its health so often, and has so long to respond. In seconds.
 CHECK_EVERY = 1.0
 CHECK_MAX = 0.75
 # An election takes less.
@@ -55,14 +55,14 @@ class Transport:
         self._checks: dict[tuple[int, str], tuple[float, asyncio.Task[bool]]] = {}
         self._turns: defaultdict[int, Turns] = defaultdict(lambda: Turns(REQUESTS_MAX))
 
-    async def send(self, request: Request) -> Answer:
+    async def send(self, request: Request) -> NodeResponse:
         if request.wait or request.is_urgent:
             return await self._send(request)
         patience = min(request.retry_for or self._retry_for, request.limit)
         async with self._turns[os.getpid()].take(patience) as left:
             return await self._send(replace(request, retry_for=left))
 
-    async def _send(self, request: Request) -> Answer:
+    async def _send(self, request: Request) -> NodeResponse:
         headers = {} if request.method == "GET" else {"request-id": uuid.uuid4().hex}
         failover = Failover(request, self.nodes, self._retry_for, self._random, time.monotonic())
         failing_since = math.inf
@@ -74,7 +74,7 @@ class Transport:
             if is_served(outcome):
                 self._turns[os.getpid()].note_served()
             step = failover.judge(outcome, time.monotonic())
-            if isinstance(step, Answer):
+            if isinstance(step, NodeResponse):
                 self._has_warned = False
                 return step
             failing_since = min(failing_since, time.monotonic()) if step.error else math.inf
@@ -114,7 +114,7 @@ class Transport:
                 return exchange.result()
             if silence.done():
                 return Failed(SlctError("unreachable", f"{endpoint} is frozen, or cut off from the other nodes"))
-            return Failed(SlctError("timeout", f"{endpoint} did not answer in time"))
+            return Failed(SlctError("timeout", f"{endpoint} did not respond in time"))
         finally:
             exchange.cancel()
             silence.cancel()

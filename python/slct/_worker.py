@@ -33,7 +33,7 @@ from ._session import Session
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
 from ._transfers import Transfers
-from ._worker_heartbeat import SILENCE_MAX, send_pulses
+from ._worker_heartbeat import SILENCE_MAX, send_heartbeats
 from ._workflows.definitions import Batch, Debounce, Definitions, Limits, Schedule, Workflow
 from ._workflows.service import Service, Setup
 from ._workflows.step_runner import read_fakes
@@ -234,8 +234,8 @@ class Worker:
             return
         ended = threading.Event()
         if self._lease is None:
-            pulses = functools.partial(self._send_pulses, name, ended, progress)
-            threading.Thread(target=pulses, name="slct-pulse", daemon=True).start()
+            heartbeats = functools.partial(self._send_heartbeats, name, ended, progress)
+            threading.Thread(target=heartbeats, name="slct-heartbeat", daemon=True).start()
         try:
             with handling(stop_on, self._on_signal), counting(stop_on) as count_signals:
                 workflows = [one for one, _ in self._setup.definitions.workflows] if self._setup else []
@@ -281,9 +281,9 @@ class Worker:
         for part in self._parts or ():
             _background.loop().call_soon_threadsafe(functools.partial(part.stop, at_once=at_once))
 
-    def _send_pulses(self, name: str, ended: threading.Event, progress: Progress) -> None:
+    def _send_heartbeats(self, name: str, ended: threading.Event, progress: Progress) -> None:
         with around(self._hooks.request):
-            send_pulses(self._client._transport, name, ended, lambda: progress.is_over_limit)
+            send_heartbeats(self._client._transport, name, ended, lambda: progress.is_over_limit)
 
     async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
         """If the service refuses one part, the other one stops too."""

@@ -1,4 +1,4 @@
-"""Tells the service every second that a worker lives. When the pulses stop, its leases end within 3.5 s.
+"""Tells the service every second that a worker lives. When the heartbeats stop, its leases end within 3.5 s.
 
 It has a thread and a connection of its own. While activities compete for the interpreter, a blocking request needs far
 fewer turns than one in an event loop. And the node takes the end of this connection as a sign of a crash.
@@ -15,16 +15,16 @@ from ._forks import close_in_children
 from ._transport import Transport
 
 # In seconds. A frozen node must leave time to reach the next one.
-PULSE_EVERY = 1.0
-PULSE_MAX = 0.8
-# The service ends the leases so long after the last pulse.
+HEARTBEAT_EVERY = 1.0
+HEARTBEAT_MAX = 0.8
+# The service ends the leases so long after the last heartbeat.
 SILENCE_MAX = 3.5
 
 
-def send_pulses(transport: Transport, worker: str, until: threading.Event, is_blocked: Callable[[], bool]) -> None:
+def send_heartbeats(transport: Transport, worker: str, until: threading.Event, is_blocked: Callable[[], bool]) -> None:
     """A worker that is blocked sends none, so that it loses its leases and does not look healthy."""
     nodes = Nodes(transport.nodes.in_order)
-    timeout = {"timeout": httpx.Timeout(PULSE_MAX).as_dict()}
+    timeout = {"timeout": httpx.Timeout(HEARTBEAT_MAX).as_dict()}
     with httpx.HTTPTransport(verify=transport.settings.tls) as connection:
         while True:
             began = time.monotonic()
@@ -37,7 +37,7 @@ def send_pulses(transport: Transport, worker: str, until: threading.Event, is_bl
                 if _is_heard(connection, httpx.Request("POST", url, headers=headers, extensions=timeout)):
                     break
                 nodes.leave(endpoint)
-            if until.wait(max(0, began + PULSE_EVERY - time.monotonic())):
+            if until.wait(max(0, began + HEARTBEAT_EVERY - time.monotonic())):
                 return
 
 

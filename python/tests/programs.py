@@ -19,10 +19,10 @@ PATIENCE = 30
 def wait_for(ask, within=PATIENCE):
     """Returns the first true value of `ask`."""
     end = time.monotonic() + within
-    while not (answer := ask()):
+    while not (response := ask()):
         assert time.monotonic() < end, f"waited {within} s in vain"
         time.sleep(0.02)
-    return answer
+    return response
 
 
 @contextmanager

@@ -256,7 +256,7 @@ def test_the_value_of_a_cancelled_receive_returns_to_its_channel(cluster, client
         own = slct.AsyncClient(cluster.endpoints, namespace="test")
         waiting = asyncio.create_task(own.recv(name))
         await asyncio.to_thread(wait_for, lambda: client.get_channel(name).receivers == 1)
-        # This call blocks the event loop, so the task cannot take its answer.
+        # This call blocks the event loop, so the task cannot take its response.
         client.send(name, "on its way")
         waiting.cancel()
         await asyncio.wait([waiting])

@@ -9,7 +9,7 @@ import slct
 from programs import ROOT
 from slct._codecs import Codecs, shown_error, stored_error
 from slct._interceptors import Hooks
-from slct._request import Answer
+from slct._request import NodeResponse
 from slct._runs import Caller
 from slct._schedules import trigger_schedule
 
@@ -64,4 +64,4 @@ def test_a_trigger_without_the_codec_of_its_schedule_starts_nothing():
     assert next(call).method == "GET"
     state = {"Status": "waiting", "Data": {"codec": "aes-gcm:1", "bytes": ""}}
     with pytest.raises(slct.SlctError, match="hides a value"):
-        call.send(Answer(200, state, None, 0, False))
+        call.send(NodeResponse(200, state, None, 0, False))

@@ -16,11 +16,11 @@ from programs import PATIENCE, wait_for
 from slct import _runs
 from slct._cases import write_case
 from slct._failover import Failed, Failover, Nodes, Response
-from slct._request import Answer, Namespace, Request
+from slct._request import Namespace, NodeResponse, Request
 from slct._turns import Turns
 
 OK = Response(200, {}, b"{}")
-SILENT = Failed(slct.SlctError("unreachable", "no answer"))
+SILENT = Failed(slct.SlctError("unreachable", "no response"))
 
 
 def refusal(status, code, **headers):
@@ -42,7 +42,7 @@ def play(outcomes, wait=0):
             step = failover.judge(outcome, now)
         except slct.SlctError as error:
             return " ".join([*lines, error.code])
-        if isinstance(step, Answer):
+        if isinstance(step, NodeResponse):
             return " ".join([*lines, f"then {nodes.in_order[0]}"])
         now += step.seconds
     raise AssertionError(f"it goes on after {lines}")
@@ -111,17 +111,17 @@ def test_a_repeated_select_does_not_start_its_timer_again():
 
 @pytest.fixture
 def lossy(cluster):
-    """A proxy that passes each request on, and drops the answer if `drops` says so."""
+    """A proxy that passes each request on, and drops the response if `drops` says so."""
 
     class Proxy(BaseHTTPRequestHandler):
         def forward(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
-            answer = upstream.request(self.command, self.path, headers=headers, content=body)
-            if not server.drops(self.path, answer):
-                self.send_response(answer.status_code)
+            response = upstream.request(self.command, self.path, headers=headers, content=body)
+            if not server.drops(self.path, response):
+                self.send_response(response.status_code)
                 self.end_headers()
-                self.wfile.write(answer.content)
+                self.wfile.write(response.content)
 
         do_GET = do_PUT = do_POST = forward
 
@@ -141,7 +141,7 @@ def lossy(cluster):
         server.shutdown()
 
 
-def test_a_change_whose_answer_is_lost_takes_effect_once(client, lossy, name):
+def test_a_change_whose_response_is_lost_takes_effect_once(client, lossy, name):
     seen = []
     lossy.drops = lambda path, _: seen.append(path) or len(seen) % 2 == 1
     run = lossy.client.start("letters", 2)
@@ -156,12 +156,12 @@ def test_a_change_whose_answer_is_lost_takes_effect_once(client, lossy, name):
     assert len(seen) == 14
 
 
-def test_a_task_in_a_lost_answer_does_not_wait_for_its_lease(lossy, call, serve):
+def test_a_task_in_a_lost_response_does_not_wait_for_its_lease(lossy, call, serve):
     def attempt(task):
         return task.attempt
 
     lost = []
-    lossy.drops = lambda path, answer: "/poll" in path and answer.json() and not lost and not lost.append(path)
+    lossy.drops = lambda path, response: "/poll" in path and response.json() and not lost and not lost.append(path)
     serve(attempt, client=lossy.client, lease=3600)
     assert call("attempt", retry={"attempts": 1}).result(timeout=PATIENCE) == 1
     assert lost
@@ -200,5 +200,5 @@ def test_a_wait_leaves_a_frozen_node(cluster, client, name):
 
 
 def test_without_a_node_a_call_gives_up(cluster):
-    with cluster.frozen(cluster.endpoints[0]), pytest.raises(slct.SlctError, match="did not answer in time"):
+    with cluster.frozen(cluster.endpoints[0]), pytest.raises(slct.SlctError, match="did not respond in time"):
         slct.Client(cluster.endpoints[0], retry_for=0.1).list()

@@ -187,8 +187,8 @@ def nested(levels):
 
 NOON = datetime(2026, 12, 24, 12, 0, 0, 123000, timezone.utc)
 NO_ZONE = datetime(2027, 1, 1, 9)
-CIRCLE: list[Any] = []
-CIRCLE.append(CIRCLE)
+CYCLE: list[Any] = []
+CYCLE.append(CYCLE)
 
 BOTH_WAYS = [
     (2**53 - 1, int, 9007199254740991),
@@ -306,7 +306,7 @@ def test_a_date_of_javascript_is_a_datetime_and_back(client, name, serve):
         ({1: "a"}, "input has a key of type int"),
         ({1}, "input is of type set"),
         (Item, "input is of type type"),
-        (CIRCLE, "input[0] contains itself"),
+        (CYCLE, "input[0] contains itself"),
         (nested(DEPTH_MAX + 1), f"is nested deeper than {DEPTH_MAX} levels"),
         (Model(dueAt=NOON, extra=[math.nan]), "input.extra[0] is nan"),
         (Model(dueAt=NO_ZONE), "input.dueAt is a datetime without a time zone"),

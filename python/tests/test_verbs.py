@@ -15,7 +15,7 @@ class Total:
     total: int
 
 
-def test_a_request_is_answered_once_or_refused(client):
+def test_a_request_gets_one_reply_or_refused(client):
     run = client.start("counter")
     assert [run.ask("add", 2, Total, request_id="1", timeout=PATIENCE) for _ in "ab"] == [Total(2), Total(2)]
     assert run.vars(until="total") == {"total": 2}
@@ -32,7 +32,7 @@ def test_a_request_is_answered_once_or_refused(client):
         run.vars(until="unknown")
 
 
-def test_a_late_answer_is_fetched_with_the_request_id(cluster):
+def test_a_late_reply_is_fetched_with_the_request_id(cluster):
     async def main():
         async with slct.AsyncClient(cluster.endpoints, namespace="test", retry_for=3600) as client:
             run = await client.start("counter")
@@ -40,8 +40,8 @@ def test_a_late_answer_is_fetched_with_the_request_id(cluster):
             with raises(slct.SlctError, "timeout") as caught:
                 await run.ask("add", 100, timeout=0.1)
             await run.tell("approve")
-            answer = await run.ask("add", 100, request_id=caught.value.details["RequestID"], timeout=PATIENCE)
-            return answer, await run.vars(Total)
+            response = await run.ask("add", 100, request_id=caught.value.details["RequestID"], timeout=PATIENCE)
+            return response, await run.vars(Total)
 
     assert asyncio.run(asyncio.wait_for(main(), PATIENCE)) == ({"total": 100}, Total(100))
 

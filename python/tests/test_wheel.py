@@ -58,7 +58,7 @@ def test_the_wheel_has_the_version_of_slct(python):
     assert run(python, "-I", "-c", "import importlib.metadata as m; print(m.version('slct'))").strip() == version
 
 
-def test_the_example_answers_as_the_page_says(example):
+def test_the_example_responds_as_the_page_says(example):
     [session] = [text for language, text in BLOCKS if language == "console"]
     for command, output in re.findall(r"^\$ (.*)\n(.*\n)", session, re.MULTILINE):
         assert run("sh", "-c", command.replace("localhost:8000", f"--noproxy '*' {example}")) == output

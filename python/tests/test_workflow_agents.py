@@ -523,7 +523,7 @@ def test_a_cancellation_ends_the_tools_before_the_compensation(start, is_streame
             effects.append("stopped")
 
     async def code():
-        slct.defer(slct.step(lambda: effects.append("undone"), name="undo").aio)
+        slct.defer(slct.step(lambda: effects.append("refunded"), name="refund").aio)
         if not is_streamed:
             await Runner.run(agent_with(charge, refund), "Hello")
         async for _ in Runner.run_streamed(agent_with(charge, refund), "Hello").stream_events():
@@ -533,7 +533,7 @@ def test_a_cancellation_ends_the_tools_before_the_compensation(start, is_streame
     wait_for(lambda: effects)
     run.cancel()
     assert failure_of(run).code == "cancelled"
-    assert effects == ["charging", "stopped", "undone"]
+    assert effects == ["charging", "stopped", "refunded"]
     assert [one.name for one in steps_of(run)].count("model") == 1
 
 

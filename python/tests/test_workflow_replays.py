@@ -310,11 +310,11 @@ def test_each_attempt_gets_the_data_of_the_call_and_the_last_one_writes_back(mak
 
 def test_objects_and_constants_are_passed_as_they_are():
     objects = (Bank(), Services(Bank(), []), type("Own", (dict,), {})(), print, slct.Retry(attempts=1))
-    circle = [*objects]
-    circle.append(circle)
-    (*direct, listed), _ = Arguments((*objects, circle), {}).for_attempt()
+    cycle = [*objects]
+    cycle.append(cycle)
+    (*direct, listed), _ = Arguments((*objects, cycle), {}).for_attempt()
     assert [*map(id, direct)] == [*map(id, listed[:-1])] == [*map(id, objects)]
-    assert listed[-1] is listed is not circle
+    assert listed[-1] is listed is not cycle
 
 
 def test_a_task_gives_its_step_the_list_of_the_call(slct_cluster):

@@ -175,7 +175,7 @@ def test_a_cancellation_waits_for_a_thread_before_the_cleanup(work):
 
     @slct.workflow(version=1)
     async def trip() -> None:
-        slct.defer(note, "undo")
+        slct.defer(note, "refund")
         try:
             async with asyncio.TaskGroup() as group:
                 group.create_task(slow.aio())
@@ -187,7 +187,7 @@ def test_a_cancellation_waits_for_a_thread_before_the_cleanup(work):
     run = work.client.start(trip)
     wait_for(lambda: effects)
     run.cancel()
-    assert (failure_of(run).code, effects) == ("cancelled", ["begins", "ends", "cleanup", "undo"])
+    assert (failure_of(run).code, effects) == ("cancelled", ["begins", "ends", "cleanup", "refund"])
 
 
 def test_a_retry_repeats_what_a_timeout_has_interrupted(work):

@@ -31,8 +31,8 @@ class Played:
         self.first = self({"Start": self.start, "At": 1_798_000_000_123})
 
     def __call__(self, *events):
-        [answer] = self.executions.take({"Is": "turns", "N": 1, "Run": 1, "Turns": [events], **self.message})
-        [self.commands] = json.loads(answer)["Turns"]
+        [response] = self.executions.take({"Is": "turns", "N": 1, "Run": 1, "Turns": [events], **self.message})
+        [self.commands] = json.loads(response)["Turns"]
         self.last = self.commands[-1] if self.commands else None
         return ", ".join(f"{one['Do']} {one.get('Op', one.get('Key', ''))}".strip() for one in self.commands)
 

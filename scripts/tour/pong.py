@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""The answering half of the tour's ping-pong: an slct process in Python, standard library only.
+"""The responding half of the tour's ping-pong: an slct process in Python, standard library only.
 
 In Go:  for v := range ping { pong <- v }
 
 All of its data are in the state, so the program can be killed and restarted at any point. Every request can be repeated:
-a put-back has a Lock and a Request-Id, so slct applies it once even if the answer was lost.
+a commit has a Lock and a Request-Id, so slct applies it once even if the response was lost.
 
 Environment: BASES, the base URLs of the nodes, separated by spaces.
 """
@@ -24,7 +24,7 @@ reported = set()
 
 
 def request(method, path, body=None, request_id=None):
-    """Sends the request to one node after the other until one answers. Returns (status, JSON)."""
+    """Sends the request to one node after the other until one responds. Returns (status, JSON)."""
     for tries in range(1, 300):
         base = next(nodes)
         call = urllib.request.Request(base + path, method=method)
@@ -34,8 +34,8 @@ def request(method, path, body=None, request_id=None):
         if request_id is not None:
             call.add_header("Request-Id", request_id)
         try:
-            with urllib.request.urlopen(call, timeout=40) as answer:
-                return answer.status, json.load(answer)
+            with urllib.request.urlopen(call, timeout=40) as response:
+                return response.status, json.load(response)
         except urllib.error.HTTPError as refusal:
             # 503: the request was not applied. 504: it may have been. In both cases the same request can be repeated.
             if refusal.code not in (503, 504):
@@ -45,7 +45,7 @@ def request(method, path, body=None, request_id=None):
             report(base, getattr(error, "reason", error))
         if tries % len(bases) == 0:
             time.sleep(0.2)
-    sys.exit("no node answers")
+    sys.exit("no node responds")
 
 
 def report(base, trouble):
@@ -71,9 +71,9 @@ def next_step(data, result):
 
 def main():
     first = {"Data": {"Seen": []}, "Selects": select({"Op": "recv", "Chan": "tour-ping"})}
-    status, answer = request("PUT", f"/state/{STATE}", first, f"{STATE}-create")
+    status, response = request("PUT", f"/state/{STATE}", first, f"{STATE}-create")
     if status not in (200, 201):
-        sys.exit(f"could not create the state: {answer}")
+        sys.exit(f"could not create the state: {response}")
     held = None
     while True:
         if held is None:
@@ -84,14 +84,14 @@ def main():
         data, selects = next_step(held["Data"], held["Results"][0])
         body = {"Lock": held["Lock"], "Data": data, "Selects": selects}
         wait = "?wait=20&lease=5" if selects else ""
-        status, answer = request("PUT", f"/state/{STATE}{wait}", body, f"{STATE}-{held['Version']}")
-        if status == 200 and answer["Status"] == "done":
+        status, response = request("PUT", f"/state/{STATE}{wait}", body, f"{STATE}-{held['Version']}")
+        if status == 200 and response["Status"] == "done":
             print(f"done after {len(data['Seen'])} pings", flush=True)
             return
         if status not in (200, 409):
-            sys.exit(f"refused: {answer}")
-        # If the select was resolved during the wait, the answer is the state with a new Lock. Otherwise the loop polls.
-        held = answer if status == 200 and "Lock" in answer else None
+            sys.exit(f"refused: {response}")
+        # If the select was resolved during the wait, the response is the state with a new Lock. Otherwise the loop polls.
+        held = response if status == 200 and "Lock" in response else None
 
 
 main()

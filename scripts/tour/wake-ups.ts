@@ -64,7 +64,7 @@ export async function wokenByTimer([first, second]: readonly [string, string, st
 
 /** @param secret the cluster's signing key, `whsec_<base64>` */
 export async function wokenByCallback(apis: readonly [string, string, string], secret: string): Promise<void> {
-  heading("A process is woken by a callback: the answer of the HTTP server is the put-back");
+  heading("A process is woken by a callback: the response of the HTTP server is the commit");
   const calls: { signed: boolean; body: Json }[] = [];
   const server = createServer((request, response) => void respond(request, response, secret, calls));
   server.listen(0, "127.0.0.1");
@@ -80,7 +80,7 @@ export async function wokenByCallback(apis: readonly [string, string, string], s
     expect(sent.status === 200, "the parcel was handed over");
     const ended = await curl("GET", `${third}/state/tour-parcel?wait=20&until=done`);
     expect(at(ended.body, "Status") === "done", "the process is done");
-    expect(at(ended.body, "Data", "delivered") === true, "what the server answered is what is stored");
+    expect(at(ended.body, "Data", "delivered") === true, "the response of the server is stored");
     expect(at(ended.body, "Data", "where") === "at the door", "the server had the result");
     expect(
       calls.length === 1 && calls.every(({ signed }) => signed),
@@ -92,7 +92,7 @@ export async function wokenByCallback(apis: readonly [string, string, string], s
   }
 }
 
-/** Handles a callback like the server of a user: checks the signature, and answers with the new state. */
+/** Handles a callback like the server of a user: checks the signature, and responds with the new state. */
 async function respond(
   request: IncomingMessage,
   response: ServerResponse,

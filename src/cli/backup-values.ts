@@ -37,7 +37,7 @@ export interface Lack extends Need {
 
 export interface Gathered {
   readonly found: number;
-  /** Of those, the values that only the place outside has. */
+  /** How many of the found values exist only in the store outside of the backup. */
   readonly outside: number;
   readonly lacks: readonly Lack[];
   /** The error of the place outside. */

@@ -31,7 +31,7 @@ type Finding = Readonly<Record<"Check" | "Result" | "Detail", string>>;
 /** The node can start in spite of it. */
 class Warning extends Error {}
 
-/** As the alert of deploy/slct.rules.yml. */
+/** The warning begins at the same time as the alert of deploy/slct.rules.yml. */
 const certificateWarnMs = 21 * 86_400_000;
 const responseMs = 2000;
 const clockSamples = 22;
@@ -65,14 +65,14 @@ export async function check(
       if (doubts.length > 0) throw new Warning(doubts.join("; "));
       return `node ${id} of cluster ${node.clusterId}`;
     },
-    ...(tokensFile && { tokens: () => `${checked(readTokens, [tokensFile]).length} in ${tokensFile}` }),
-    ...(peerKeyFile && { "peer keys": () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}` }),
-    ...(tls && { certificate: () => checkCertificate(tls) }),
-    disk: () => checkDisk(node),
-    ...(backup && { backup: () => checkBackup(backup, node, signal) }),
-    ...(largeValues && { "large values": () => checkValues(largeValues, node, signal) }),
-    "API port": () => checkPort(`${urlHost(api.host)}:${api.port}`),
   };
+  if (tokensFile) checks["tokens"] = () => `${checked(readTokens, [tokensFile]).length} in ${tokensFile}`;
+  if (peerKeyFile) checks["peer keys"] = () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}`;
+  if (tls) checks["certificate"] = () => checkCertificate(tls);
+  checks["disk"] = () => checkDisk(node);
+  if (backup) checks["backup"] = () => checkBackup(backup, node, signal);
+  if (largeValues) checks["large values"] = () => checkValues(largeValues, node, signal);
+  checks["API port"] = () => checkPort(`${urlHost(api.host)}:${api.port}`);
   for (const member of members) {
     if (member.id === id) checks["peer port"] = () => checkPort(node.peerListen ?? member.peer);
     else checks[`clock of ${member.id}`] = () => checkClock(member.api);
@@ -180,7 +180,7 @@ async function checkPort(address: string): Promise<string> {
   return `${address} is free`;
 }
 
-/** The `Date` of an answer needs no token, but has whole seconds. Each sample narrows the range of the difference. */
+/** The `Date` of a response needs no token, but has whole seconds. Each sample narrows the range of the difference. */
 async function checkClock(api: string): Promise<string> {
   let lowMs = -Infinity;
   let highMs = Infinity;
@@ -188,8 +188,9 @@ async function checkClock(api: string): Promise<string> {
     const askedMs = Date.now();
     const response = await fetch(`${api}/healthz`, { signal: AbortSignal.timeout(responseMs) }).catch(() => undefined);
     const dateMs = Date.parse(response?.headers.get("date") ?? "");
-    if (Number.isNaN(dateMs)) throw new Warning(`not compared: ${api} does not answer`);
-    [lowMs, highMs] = [Math.max(lowMs, dateMs - Date.now()), Math.min(highMs, dateMs + 1000 - askedMs)];
+    if (Number.isNaN(dateMs)) throw new Warning(`not compared: ${api} does not respond`);
+    lowMs = Math.max(lowMs, dateMs - Date.now());
+    highMs = Math.min(highMs, dateMs + 1000 - askedMs);
     await pause(sampleMs);
   }
   const skewMs = Math.max(lowMs, -highMs);

@@ -68,7 +68,10 @@ export function placesOf(source: Source, { folder }: Fetched, contents: Contents
   return { inside: sourcesOfFolder(folder, contents), outside: outsideOf(source, contents), signal: source.signal };
 }
 
-/** Writes the records of that moment to `file`, as an ordinary backup. It needs a directory beside the file meanwhile. */
+/**
+ * Writes the records of the chosen moment to `file`, as an ordinary backup. Meanwhile it uses a temporary directory
+ * next to the file.
+ */
 export async function fetchArchive(source: Source, file: string): Promise<Fetched> {
   const { at = Infinity, index = Infinity } = source;
   const folder = await findBackup(searchOf(source));

@@ -31,7 +31,8 @@ const clauseOf = (one: CaseOut) => (one.Op === caseOps.default ? "default" : `ca
 
 export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
   if (Op === caseOps.take) return Ok ? "it has its places" : `it was ${Data as string}`;
-  if (Op > 2) return Op === caseOps.time ? "its time came" : "no other case was ready";
+  if (Op === caseOps.time) return "its time came";
+  if (Op === caseOps.default) return "no other case was ready";
   if (Op === caseOps.send) return Ok ? `${Chan} has the value` : `${Chan} is closed`;
   return `${Ok ? "got" : "closed with"} ${short(Data)}`;
 }

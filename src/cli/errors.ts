@@ -18,11 +18,11 @@ export const exits = {
   unreachable: 69,
   /** Anything else. */
   failed: 70,
-  /** It exists already, is locked, closed or has changed. */
+  /** The target exists already, or it is locked, closed or has changed. */
   conflict: 73,
   /** A folder or a bucket is full, or refuses for another reason. */
   io: 74,
-  /** Not now: nobody was ready in time, or the cluster is overloaded. Try again. */
+  /** No partner was ready in time, or the cluster is overloaded. A later attempt can succeed. */
   later: 75,
   /** The token is missing or has no right. */
   denied: 77,
@@ -44,7 +44,7 @@ export class UsageError extends Error {
   }
 }
 
-/** The command broke off, and can be repeated so that it goes on where it was. */
+/** The command was interrupted. A repetition continues where it has stopped. */
 export class Unfinished extends Error {
   readonly next: string;
 
@@ -54,7 +54,7 @@ export class Unfinished extends Error {
   }
 }
 
-/** The command will not go on, for a reason that no other error has. */
+/** The command refuses to continue, for a reason that no other class of error covers. */
 export class Stopped extends Error {
   readonly exitCode: number;
   readonly advice: readonly string[];
@@ -144,7 +144,7 @@ function reasonOf({ cause }: Error): string[] {
   return reason ? [`The reason: ${reason}`] : [];
 }
 
-/** The client calls a codec that is missing, or has the wrong key, a bad answer. */
+/** The client also reports `bad_answer` if a codec is missing or has the wrong key. */
 function isEncoded({ code, details }: SlctError): boolean {
   return code === "encoded" || details["Codec"] !== undefined;
 }

@@ -30,7 +30,7 @@ slct run ls --type order --status open --code-version 1
 slct run ls --label tenant=acme --since 1h
 slct run show order/17 --watch
 slct run show order/17 --children --full
-slct run stream answer/1 words
+slct run stream story/1 words
 slct run tell order/17 approve '{"yes":true}'
 slct run tell claim/4 photo --file car.jpg --bytes
 slct run tell --type order --label customer=7 blocked true --request-id block-7

@@ -53,7 +53,10 @@ async function createAll({ requester, patient }: Shell, lines: readonly Line[]) 
   try {
     const { text } = await requester.send("POST", "/batch", await patient(), { body });
     const { Answers } = JSON.parse(text) as { Answers: { Status: number; Body: { reason?: string } }[] };
-    return Answers.map(({ Status, Body }) => (Status < 300 ? "Created" : Body.reason === "exists" ? "Existing" : null));
+    return Answers.map(({ Status, Body }) => {
+      if (Status < 300) return "Created";
+      return Body.reason === "exists" ? "Existing" : null;
+    });
   } catch (error) {
     if (isSlctError(error) && error.status !== undefined) return [];
     throw error;

@@ -25,13 +25,13 @@ export interface Options {
 export interface Origin {
   readonly dir: string;
   readonly nodeId: string;
-  /** Its own options, which all nodes get. */
+  /** The options that the operator has added to the file. All nodes get them. */
   readonly settings: Variables;
 }
 
 /** @throws UsageError */
 export function readSettings(file: string): Settings {
-  // It says why a file cannot be read, but drops a byte order mark.
+  // `readText` explains why a file cannot be read. Its result is not used, because it drops a byte order mark.
   readText(file);
   try {
     return parseSettings(readFileSync(file, "utf8"));

@@ -21,7 +21,7 @@ export interface Invocation {
   readonly fetch?: ClientOptions["fetch"];
   /** The caller aborts it to interrupt the command. The command aborts it after an error, to end its other requests. */
   readonly stop: AbortController;
-  /** It stays undefined if the command succeeds. */
+  /** The exit code stays undefined if the command succeeds. */
   exitCode?: number | undefined;
 }
 

@@ -63,7 +63,7 @@ export async function list<T>(shell: Shell, { limit, watch }: ListOptions, { ask
   });
 }
 
-/** As {@link eachOf}, and prints what `run` gives. */
+/** Calls `run` for each item, as {@link eachOf} does, and prints the results. */
 export function each(
   shell: Shell,
   ids: readonly string[],

@@ -50,7 +50,7 @@ export class Output {
     return lines(titled ? [this.styled("bold", head), ...rows] : rows);
   }
 
-  /** Prints what a command has done: the answer as JSON, the name, or a sentence. */
+  /** Prints what a command has done: the response as JSON, the name, or a sentence. */
   done(response: unknown, name: string, sentence = name): Promise<void> {
     if (this.format === "json") return this.json(response);
     return this.write(`${this.plain(this.format === "name" ? name : sentence)}\n`);

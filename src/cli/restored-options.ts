@@ -9,7 +9,7 @@ import { spanText } from "./text.js";
 type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface NewSettings {
-  /** Those of the new node, as far as the command knows them. */
+  /** The variables of the new node, as far as the command knows them. */
   readonly variables: Variables;
   readonly isEmbedded: boolean;
 }

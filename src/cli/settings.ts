@@ -51,7 +51,7 @@ export function folderOf(chosen: Chosen, env: Variables): string | undefined {
   return written === undefined ? nearestFolder() : namedFolder(written);
 }
 
-/** It reads no token. @throws UsageError */
+/** The endpoints that the command will use. This function reads no token. @throws UsageError */
 export function endpointsOf(chosen: Chosen, env: Variables): readonly string[] {
   const context = chosenContext(chosen, env);
   const endpoints = chosen.endpoints ?? (context === undefined ? env["SLCT_ENDPOINTS"] : undefined);

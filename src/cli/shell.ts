@@ -19,14 +19,14 @@ import { suggester, type Suggest } from "./suggestions.js";
 
 export interface Shell {
   readonly endpoints: readonly string[];
-  /** For calls whose answers are read by the program. */
+  /** For calls whose responses are read by the program. */
   readonly client: Client;
-  /** For calls with values of users: their numbers stay as they were written. */
+  /** Makes a call that carries values of users. Their numbers stay exactly as they were written. */
   readonly call: (method: Call["method"], path: string, request?: Request) => Promise<Json>;
   readonly requester: Requester;
-  /** Those of `--codec`. */
+  /** The codecs that the module of `--codec` exports. */
   readonly codecs: Codecs;
-  /** Options of a call that waits long. Once a node has answered, the call outlives a restart of the cluster. */
+  /** Options of a call that waits long. Once a node has responded, the call outlives a restart of the cluster. */
   readonly patient: () => Promise<CallOptions>;
   readonly out: Output;
   readonly invocation: Invocation;
@@ -43,7 +43,7 @@ export interface Request extends MutationOptions {
   readonly lock?: string;
 }
 
-/** When a command gives up: if no node answers from the beginning, and if the cluster is away later. */
+/** When a command gives up: if no node responds from the beginning, and if the cluster is away later. */
 const contactMs = 5_000;
 const outageMs = 600_000;
 

@@ -1,5 +1,5 @@
 /**
- * The answer of `GET /cluster` for people: a table of the members, and what is wrong.
+ * The response of `GET /cluster` for people: a table of the members, and what is wrong.
  */
 import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
 import { backupText } from "../../protocol/backup.js";
@@ -13,7 +13,10 @@ const lagEntriesMax = 100_000;
 const columns: Columns<NodeOut> = {
   ID: ({ ID }) => ID,
   ENDPOINT: ({ Address }) => Address,
-  ROLE: (node) => (hasOtherData(node) ? "other data" : node.Reachable ? node.Role : "unreachable"),
+  ROLE: (node) => {
+    if (hasOtherData(node)) return "other data";
+    return node.Reachable ? node.Role : "unreachable";
+  },
   VERSION: ({ Version }) => Version || "-",
   "DB SIZE": ({ DBBytes }) => sizeText(DBBytes),
   "DISK FREE": ({ DiskFreeBytes }) => (DiskFreeBytes === undefined ? "-" : sizeText(DiskFreeBytes)),
@@ -53,7 +56,9 @@ function isMismatched({ Alarms }: NodeOut): boolean {
   return Alarms.some(({ Kind }) => Kind === "state_mismatch");
 }
 
-/** Such a member sends no status, so it has no instance. The node that was asked reports the alarm for it. */
+/**
+ * A member with other data sends no status, so it has no instance. The node that was asked reports the alarm for it.
+ */
 function hasOtherData(node: NodeOut): boolean {
   return node.Instance === "" && isMismatched(node);
 }

@@ -8,9 +8,11 @@ const hidden = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066
 
 /** `text` in one line, with escapes as in JSON for what a terminal would obey. */
 export function visible(text: string): string {
-  return text.replace(hidden, (char) =>
-    char === "\n" ? "\\n" : char === "\t" ? "\\t" : `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+  return text.replace(hidden, (char) => {
+    if (char === "\n") return "\\n";
+    if (char === "\t") return "\\t";
+    return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  });
 }
 
 /** Rows with aligned columns, two spaces apart. The last column is not padded. */
@@ -40,7 +42,7 @@ export function ageText(ms: number): string {
   return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
 }
 
-/** As {@link ageText}, and finer for what takes less than ten seconds: `84 ms`, `2.1 s`. */
+/** Formats a time as {@link ageText} does, but more finely below ten seconds: `84 ms`, `2.1 s`. */
 export function spanText(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
   return ms < 10_000 ? `${(Math.floor(ms / 100) / 10).toFixed(1)} s` : ageText(ms);

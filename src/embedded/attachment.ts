@@ -13,12 +13,12 @@ import { findInstallation } from "./installation.js";
 import { reach } from "./reach.js";
 import { differences, withGuards, type Settings } from "./settings.js";
 
-/** One caller's share of an attachment. */
+/** What one caller of `embed` gets of an attachment that several callers share. */
 export interface Use {
-  /** It stays the same for all nodes of the folder. */
+  /** The token of the folder. It stays the same when another node takes over the folder. */
   readonly token: string;
   readonly endpoint: () => string;
-  /** For the command: a program keeps the node alive. */
+  /** Whether a program keeps the node alive. Only the command reads this. */
   readonly isKept: boolean;
   /** Sets the function that is told where the node is: at once, and after each change. */
   readonly follow: (follower: Follower) => void;
@@ -133,7 +133,10 @@ class Attachment {
     for (const user of this.#users) user.follower?.(address);
   }
 
-  /** It tries as long as the program runs, because a disk may get room again. It warns once about each cause. */
+  /**
+   * Restarts the node for as long as the program runs, because a full disk may get room again. Each cause gives one
+   * warning.
+   */
   async #restart(deferMs: number): Promise<Connection | undefined> {
     const { signal } = this.#closed;
     let warned: string | undefined;

@@ -8,11 +8,11 @@ import { differences, hasBucket, type Environment, type Settings } from "./setti
 
 /** The node that a program asks for. */
 export interface Wanted {
-  /** Without symbolic links. */
+  /** The path of the folder, with all symbolic links resolved. */
   readonly dir: string;
   /** A node that this program starts gets these. */
   readonly settings: Settings;
-  /** Those that the program has named itself. Undefined for the command, which takes any node. */
+  /** The settings that the program has named itself. Undefined for the command, which takes any node. */
   readonly named: Settings | undefined;
   readonly installation: Installation;
 }

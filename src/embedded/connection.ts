@@ -11,7 +11,7 @@ export interface Connection {
   readonly isAsked: boolean;
   /** The program has asked for another node. */
   readonly isOther: boolean;
-  /** For a guest: a program kept the node alive when this connection began. */
+  /** Whether a program kept the node alive when this connection began. Only a guest reads this. */
   readonly isKept: boolean;
   /** Resolves when the node begins to stop, or has ended. From then on another process may have its port. */
   readonly left: Promise<void>;
@@ -31,7 +31,7 @@ export interface Request {
   readonly waitMs: number;
 }
 
-/** `absent`: no node answers. `replaced`: it has stopped for this program. `ended`: it has ended for another reason. */
+/** `absent`: no node responds. `replaced`: it has stopped for this program. `ended`: it has ended for another reason. */
 export type Missed = "absent" | "replaced" | "ended";
 
 /** After this time the port counts as that of a stranger. If it was a busy node, its lock keeps a second one out. */
@@ -60,7 +60,10 @@ export function openConnection({ dir, claim, replaces, main, waitMs }: Request):
     await ended;
   };
   return new Promise((resolve) => {
-    void ended.then(() => resolve(!isKnown ? "absent" : isNext ? "replaced" : "ended"));
+    void ended.then(() => {
+      if (!isKnown) resolve("absent");
+      else resolve(isNext ? "replaced" : "ended");
+    });
     receive<ToProgram>(socket, (message) => {
       if (!isKnown) {
         isKnown = message.kind === "known" && message.proof === proof;

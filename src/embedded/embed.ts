@@ -21,7 +21,7 @@ export interface EmbedOptions extends NodeOptions {
 
 /** A running node, and a client for it. */
 export interface Embedded {
-  /** It follows the node through restarts, also to another port. */
+  /** A client that follows the node through restarts, even to another port. */
   readonly client: Client;
   /** The current base URL of the node, for other clients. */
   readonly endpoint: string;

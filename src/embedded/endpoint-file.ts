@@ -23,7 +23,7 @@ export interface Endpoint {
   /** With these the command starts the node, and `slct init --from` copies them. */
   readonly settings: Settings;
   readonly fingerprint?: string;
-  /** Of the fingerprint. A node of 0.4.0 has none. */
+  /** The salt of the fingerprint. A node of 0.4.0 has none. */
   readonly salt?: string | undefined;
   /**
    * A token that ends with this process, so it is of no use to a later process at the same port. The clients that follow

@@ -21,7 +21,7 @@ export interface Recipe {
 /** The variable in which a new node gets its salt. */
 export const saltVariable = "EMBEDDED_SALT";
 
-/** It has two parts: one for what is on the disk, and one for what the program gives. */
+/** The fingerprint has two parts: one for what is on the disk, and one for what the program gives. */
 export function fingerprintOf(recipe: Recipe, salt: string): string {
   const { settings, env } = recipe;
   const given = [...Object.entries(settings), ...(hasBucket(settings) ? credentialsOf(env) : [])];

@@ -6,7 +6,10 @@ import { copyFileSync, readFileSync, statSync, truncateSync } from "node:fs";
 /** A larger log moves to `node.log.1`, and replaces the one before. */
 export const logBytesMax = 4 * 1024 * 1024;
 
-/** It copies and truncates, because a process cannot open its standard error again. That is open for appending. */
+/**
+ * Copies the log and truncates it, because a process cannot open its standard error again. The node has the file open
+ * for appending.
+ */
 export function rotateLog(file: string): void {
   try {
     if (statSync(file).size <= logBytesMax) return;

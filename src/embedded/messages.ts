@@ -12,7 +12,7 @@ export type ToNode =
       readonly key: string;
       /** A copy of a folder has the same `endpoint.json`, but must get its own node. */
       readonly dir: string;
-      /** Of the node that the program asks for. A guest has none: it takes the node as it is. */
+      /** The fingerprint of the node that the program asks for. A guest sends none, and takes the node as it is. */
       readonly fingerprint: string | undefined;
       /** A node with another fingerprint must stop. */
       readonly replaces: boolean;

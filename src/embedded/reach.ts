@@ -53,7 +53,7 @@ export async function reach(wanted: Wanted, { taken, replaces, deferMs }: Manner
     await pause(waitMs);
   }
   const pid = readEndpoint(dir)?.pid ?? "unknown";
-  const holder = `: another process (pid ${pid}) has the folder and does not answer. It may be frozen, or in another container`;
+  const holder = `: another process (pid ${pid}) has the folder and does not respond. It may be frozen, or in another container`;
   throw failure(`did not start within ${startMsMax / 1000} s${isLocked ? holder : ""}`);
 }
 

@@ -53,7 +53,7 @@ function textOf(name: string, value: unknown): string | undefined {
   return name.endsWith("File") && value !== "" ? resolve(value) : value;
 }
 
-/** It never repeats the value, which may be a secret. */
+/** The message never repeats the value, because that may be a secret. */
 function problemOf(name: string, text: string | undefined): string | undefined {
   if (managed.some((one) => one === name))
     return `an embedded node has no option ${name}: it runs alone on the loopback address, with its own token`;

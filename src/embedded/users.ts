@@ -41,7 +41,7 @@ export class Users {
   readonly #node: { readonly dir: string; readonly fingerprint: string };
   readonly #secrets = { key: randomBytes(16).toString("hex"), proof: randomBytes(16).toString("hex") };
   readonly #users = new Map<Socket, User>();
-  /** Those of the users, and of programs that have closed the node and wait for its end. */
+  /** The connections of the users, and those of programs that have closed the node and wait for its end. */
   readonly #connections = new Set<Socket>();
   /** The text of each alarm that is raised. */
   readonly #alarms = new Map<string, string>();
@@ -110,7 +110,8 @@ export class Users {
     const hasKey = message.kind === "hello" && hash("sha256", `${message.key}`) === hash("sha256", key);
     if (!hasKey || message.dir !== this.#node.dir) return void socket.destroy();
     const { fingerprint, replaces, main } = message;
-    const role = fingerprint === undefined ? "guest" : fingerprint === this.#node.fingerprint ? "owner" : "other";
+    const roleByFingerprint = fingerprint === this.#node.fingerprint ? "owner" : "other";
+    const role = fingerprint === undefined ? "guest" : roleByFingerprint;
     const user = { role, replaces, main } as const;
     this.#users.set(socket.setTimeout(0), user);
     this.#connections.add(socket);

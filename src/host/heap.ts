@@ -30,7 +30,10 @@ const costs = new Uint8Array(256).fill(2);
 for (const [character, bytes] of Object.entries({ "{": 64, "[": 48, ":": 32, ",": 16 }))
   costs[character.charCodeAt(0)] = bytes;
 
-/** It looks at every character. A sample, as in api/memory/room.ts, can miss all objects of a regular list. */
+/**
+ * Estimates the heap that the parsed body needs. It reads every character, because a sample, as in api/memory/room.ts,
+ * can miss all objects of a regular list.
+ */
 function parsedBytesOf(body: Uint8Array): number {
   let bytes = 0;
   for (let at = 0; at < body.length; at++) bytes += costs[body[at] ?? 0] ?? 0;

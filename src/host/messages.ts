@@ -17,7 +17,7 @@ export interface ThreadSettings extends HostLimits {
   readonly endpoints: readonly string[];
 }
 
-/** `call` pairs a question with its answer. That of an `open` also names the outlet of the session. */
+/** `call` pairs a question with its response. That of an `open` also names the outlet of the session. */
 export type ToThread =
   | { readonly kind: "open"; readonly call: number; readonly opener: Opener; readonly body: Uint8Array }
   | {

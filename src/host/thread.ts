@@ -22,13 +22,13 @@ export interface HostThreadOptions {
   readonly endpoints: () => Promise<readonly string[]>;
   readonly logger: Logger;
   readonly registry: Registry;
-  /** In place of thread-main.ts. */
+  /** The program that the thread runs. Default: thread-main.ts. */
   readonly program?: URL;
   /** A thread that says nothing for this long is ended. On a busy machine it gets up to four times as long. Default 10 s. */
   readonly hangMs?: number;
 }
 
-/** One start of the thread. */
+/** What belongs to the thread from one start until its end. */
 interface Life {
   readonly worker: Worker;
   readonly watch: NodeJS.Timeout;
@@ -143,7 +143,7 @@ export class HostThread implements SessionHost {
         life.outlets.get(message.outlet)?.outlet.end();
         return void life.outlets.delete(message.outlet);
       case "ended": {
-        // Its response ends later, after the last line.
+        // The session has ended, but its response stays open until its last line is written.
         const ended = [...life.outlets.values()].find(
           (one) => one.phase === "open" && one.worker === message.end.worker,
         );

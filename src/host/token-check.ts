@@ -8,7 +8,7 @@ import { sessionRefusal } from "../../api/access/rights.js";
 import { unauthorized } from "../../api/access/token-list.js";
 import { createClient, isSlctError } from "../../sdk/client.js";
 
-/** If the cluster does not answer in this time, the session itself reports that. */
+/** If the cluster does not respond in this time, the session itself reports that. */
 const responseMsMax = 2000;
 
 /** @throws SlctError `forbidden`; HttpRefusal 401 */

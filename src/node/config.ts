@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { present } from "../../protocol/frozen/present.js";
 import type { ApiLimits } from "../../api/rules.js";
 import { resolve, sep } from "node:path";
 import type { BackupTarget } from "../../cluster/backup/uploader.js";
@@ -41,7 +42,7 @@ export interface ApiConfig {
   readonly tokensFile?: string;
   /** Files of the certificate and its key. Absent: plain HTTP. */
   readonly tls?: readonly [cert: string, key: string];
-  /** How long a node that a balancer watches goes on after SIGTERM. */
+  /** How long a node that a balancer watches continues to serve after SIGTERM. */
   readonly drainMs: number;
   /** 0: the node runs no host. */
   readonly hostSessions: number;
@@ -94,15 +95,16 @@ function protectionOf(values: Values, isGiven: (name: OptionName) => boolean): P
   // A restore may run in another working directory.
   const absolute = (url = "") => (url.startsWith("file:") ? `file:${folderOf(url)}` : url);
   const isLocal = absolute(valuesTo) === localValuesOf(dataDir);
-  return {
-    ...(isGiven("retentionMs") && { retentionMs }),
-    ...(isGiven("requestMemoryMs") && { requestMemoryMs }),
-    ...(isGiven("backupKeep") && { backupKeepMs: values.backupKeep }),
-    ...(isGiven("valuesKeep") && { valuesKeepMs: values.valuesKeep }),
-    ...(isGiven("backupTo") && { backupTo: absolute(backupTo) }),
-    ...(isGiven("backupKeyFile") && backupTo && { backupKeyFile: backupKeyFile ? resolve(backupKeyFile) : "" }),
-    ...(isGiven("valuesTo") && { valuesTo: isLocal ? "" : absolute(valuesTo) }),
-  };
+  const ifGiven = <T>(name: Parameters<typeof isGiven>[0], value: T) => (isGiven(name) ? value : undefined);
+  return present({
+    retentionMs: ifGiven("retentionMs", retentionMs),
+    requestMemoryMs: ifGiven("requestMemoryMs", requestMemoryMs),
+    backupKeepMs: ifGiven("backupKeep", values.backupKeep),
+    valuesKeepMs: ifGiven("valuesKeep", values.valuesKeep),
+    backupTo: ifGiven("backupTo", absolute(backupTo)),
+    backupKeyFile: backupTo ? ifGiven("backupKeyFile", backupKeyFile ? resolve(backupKeyFile) : "") : undefined,
+    valuesTo: ifGiven("valuesTo", isLocal ? "" : absolute(valuesTo)),
+  });
 }
 
 /** The URL of the large values in a data directory. */
@@ -146,7 +148,7 @@ function isWithin(path: string, dir: string | undefined): boolean {
   return dir !== undefined && (path + sep).startsWith(resolve(dir) + sep);
 }
 
-/** It makes no request to the store either. */
+/** Reads the options for large values. It only checks their form, and makes no request to the store. */
 function readLargeValues(values: Partial<Values>, env: Variables, problems: string[]): ValuesTarget | undefined {
   const { valuesTo, valuesKeep: keepMs = 0, dataDir = "" } = values;
   if (valuesTo === undefined) return undefined;

@@ -41,7 +41,8 @@ export class FollowedFiles {
     const again = (texts: readonly string[]): void => {
       const text = texts.join("\0");
       if (text === judged && performance.now() - judgedMs < verdictMs) return;
-      [judged, judgedMs] = [text, performance.now()];
+      judged = text;
+      judgedMs = performance.now();
       const { value, problems, isUseless } = reader(texts, Date.now());
       if (text !== used) {
         if (isUseless) throw new Error(problems.join("\n"));

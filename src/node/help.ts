@@ -40,7 +40,8 @@ export function helpText(): string {
 export function configurationPage(): string {
   const rows = names.map((name) => {
     const option: Option<unknown> = options[name];
-    const value = isRequired(option) ? "required" : option.default === "" ? "none" : `\`${option.default}\``;
+    const defaultText = option.default === "" ? "none" : `\`${option.default}\``;
+    const value = isRequired(option) ? "required" : defaultText;
     return `| \`--${flagOf(name)}\` | \`${variableOf(name)}\` | ${value} | ${option.unit} | ${option.about} |`;
   });
   return [

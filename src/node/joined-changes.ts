@@ -1,5 +1,5 @@
 /**
- * Writes the log lines of changes together. A node answers a batch of requests at once, and a system call for each of their
+ * Writes the log lines of changes together. A node responds to a batch of requests at once, and a system call for each of their
  * lines costs more than all checks of a token. The lines leave before the event loop goes on, and before any other line.
  */
 interface Lines {

@@ -10,7 +10,7 @@ export interface Option<T> {
   readonly read: (text: string) => T;
   /** The default as text. If absent, the option is required. */
   readonly default?: string;
-  /** It has a default, and yet a node with all other defaults needs it. */
+  /** The option has a default, but a node cannot start with that default unless another option is changed. */
   readonly isNeeded?: true;
   /** Unit or format, for the table of options. */
   readonly unit: string;

@@ -24,7 +24,7 @@ export class PipeLog {
     pipe.on("drain", () => this.#report());
   }
 
-  /** One line or several. */
+  /** Writes one line, or several at once. */
   write(line: string): void {
     this.#last = line;
     if (this.#pipe.writableLength + line.length > waitingBytesMax) this.#dropped += line.split("\n").length - 1;

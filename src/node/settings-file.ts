@@ -16,7 +16,9 @@ const pieces = /'([^']*)'|"((?:\\[^]|[^"\\])*)"|\\([^])/g;
 
 /** @throws Error that names each line that it does not understand */
 export function parseSettings(written: string): Settings {
-  const [variables, warnings, problems]: [Record<string, string>, string[], string[]] = [{}, [], []];
+  const variables: Record<string, string> = {};
+  const warnings: string[] = [];
+  const problems: string[] = [];
   if (written.startsWith("\ufeff")) warnings.push("a shell cannot read the byte order mark at the start of the file");
   if (written.includes("\r")) warnings.push("a shell cannot read the line ends of the file (CRLF)");
   const text = written.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");

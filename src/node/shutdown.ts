@@ -1,5 +1,5 @@
 /**
- * Stops a node: hands over leadership, refuses new requests, answers waiting ones, and closes the storage.
+ * Stops a node: hands over leadership, refuses new requests, responds to waiting ones, and closes the storage.
  *
  * A forced exit loses no data, because everything that was acknowledged is in the log. Only the next start takes longer,
  * because it applies the end of the log again.
@@ -52,7 +52,7 @@ export async function shutDown(listener: Listener, node: Ending, logger: Logger)
 }
 
 async function close(listener: Listener, node: Ending): Promise<void> {
-  // The node still answers requests here. The next leader applies those that are open.
+  // The node still serves requests here. The next leader applies those that are open.
   await node.handOver();
   const closed = listener.close();
   await pause(arrivalMs);

@@ -1,5 +1,5 @@
 /**
- * Reads the source of a process, and warns of what a test without a crash would not show.
+ * Reads the source of a workflow, and warns of what a test without a crash would not show.
  */
 import { parse } from "acorn";
 import { analyze } from "eslint-scope";

@@ -1,5 +1,5 @@
 /**
- * Runs a scenario many times and injects faults: workers die around every put-back, requests are lost, their order
+ * Runs a scenario many times and injects faults: workers die around every commit, requests are lost, their order
  * changes, and so does the choice among ready cases. When a run fails, the plan of its faults is shortened and printed,
  * so that it can be repeated.
  *
@@ -14,16 +14,16 @@ import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan
 import { Run } from "./run.js";
 import { createTestCluster, type TestCluster } from "./test-cluster.js";
 
-type Runs = NonNullable<WorkerOptions["processes"]>;
+type Runs = NonNullable<WorkerOptions["workflows"]>;
 
 /** The scenario of an exploration, and how often it runs. `interceptors` and `namespace` are those of its workers. */
 export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "namespace"> {
   /**
-   * One run: starts processes, talks to them, and checks the results. When everything waits for a timer, time advances
+   * One test execution: it starts runs, talks to them, and checks the results. When everything waits for a timer, time advances
    * by itself. It runs many times, so it must not keep state outside of the cluster.
    */
   readonly scenario: (cluster: TestCluster) => Promise<unknown>;
-  /** Activities that the processes call. */
+  /** Activities that the workflows call. */
   readonly activities?: WorkerOptions["activities"];
   /** Each cluster has a store for large values. Default: false. */
   readonly largeValues?: boolean;
@@ -33,7 +33,7 @@ export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "na
    */
   readonly failSteps?: boolean | readonly string[];
   /**
-   * Also cancels processes that the scenario has started, at any put-back. A `client.cancel` of the scenario comes later
+   * Also cancels runs that the scenario has started, at any commit. A `client.cancel` of the scenario comes later
    * then, or too late. Default false.
    */
   readonly cancel?: boolean;
@@ -57,7 +57,7 @@ export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "na
 /** Result of an exploration in which every run succeeded. */
 export interface Explored {
   readonly runs: number;
-  /** Number of put-backs in a run without faults. */
+  /** Number of commits in a test execution without faults. */
   readonly putBacks: number;
 }
 
@@ -79,7 +79,7 @@ const warningsMax = 10;
  *   scenario: async ({ client }) => expect(await client.result(await client.start(order, input))).toBe("shipped"),
  * });
  * ```
- * @param workflow the processes of the scenario. A function makes new ones for every run
+ * @param workflow the workflows of the scenario. A function makes new ones for every test execution
  * @throws Error of the scenario, with the shortest plan of faults that was found for it
  */
 export async function explore(
@@ -96,10 +96,10 @@ export async function explore(
     const run = await play(plan);
     if (run.error !== undefined) throw failed(`after ${runs} runs`, await shorten(run, play));
   }
-  return { runs, putBacks: first.putBacks };
+  return { runs, putBacks: first.commits };
 }
 
-function* plansFor({ putBacks: commits, possible }: Run, options: ExploreOptions): Generator<Plan> {
+function* plansFor({ commits, possible }: Run, options: ExploreOptions): Generator<Plan> {
   const { runs = 50, seed = 1, failSteps, cancel } = options;
   const others = `s${failSteps ? "e" : ""}${cancel ? "c" : ""}`;
   for (const codes of ["ba", others]) {
@@ -122,7 +122,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
   const begin = () => {
     const workflows = workers === 0 ? before : after;
     const own = { ...(namespace && { namespace }), ...(isRemote && { guard: "off" as const }) };
-    if (workers++ < workersMax) cluster.worker({ processes: workflows, lease, logger, interceptors, ...own });
+    if (workers++ < workersMax) cluster.worker({ workflows, lease, logger, interceptors, ...own });
   };
   const own = cluster.newClient();
   let letCancel: (() => void) | undefined;
@@ -153,7 +153,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
     run.error = thrown ?? new Error("thrown");
   }
   if (options.deploy) run.error = run.takenKey ?? run.error;
-  // If a process is paused, that is why the scenario failed.
+  // If a run is paused, that is why the scenario failed.
   run.error = (await pausedIn(cluster, run.error).catch(() => undefined)) ?? run.error;
   await cluster.close();
   return run;

@@ -11,7 +11,7 @@ import { nameOf, type ChannelLike } from "../../sdk/values/channel.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { WrittenError } from "../../runs/format/run.js";
 
-/** Cases of a select in which a process waits. */
+/** Cases of a select in which a run waits. */
 export interface Blocked {
   readonly recv?: ChannelLike<never, unknown>;
   readonly send?: ChannelLike<never, unknown>;
@@ -21,17 +21,17 @@ export interface Blocked {
 
 /** The types of {@link matchers}: `declare module "vitest" { interface Matchers<T> extends ProcessMatchers {} }`. */
 export interface ProcessMatchers {
-  /** The process waits in a select that has these cases. */
+  /** The run waits in a select that has these cases. */
   toBeBlockedOn(blocked: Blocked): Promise<void>;
-  /** The process has ended with this result. */
+  /** The run has ended with this result. */
   toHaveResult(value: unknown): Promise<void>;
-  /** The process has failed, with this code if given. */
+  /** The run has failed, with this code if given. */
   toHaveFailed(code?: string): Promise<void>;
-  /** The process is paused, and the reason contains this text. */
+  /** The run is paused, and the reason contains this text. */
   toBePaused(reason?: string): Promise<void>;
 }
 
-/** What a matcher answers. */
+/** The verdict of a matcher. */
 export interface Matched {
   readonly pass: boolean;
   readonly message: () => string;
@@ -83,12 +83,12 @@ export const matchers = {
   },
 };
 
-/** The selects in which the code of a process waits. */
+/** The selects in which the code of a run waits. */
 function openOf(selects: StateOut["Selects"]) {
   return selects.filter(({ ID, Result }) => ID !== cancelSelect && Result === undefined);
 }
 
-/** What a process waits for. It is only shown: matchers compare the cases themselves. */
+/** What a run waits for. It is only shown: matchers compare the cases themselves. */
 export function waitsText(selects: StateOut["Selects"]): string {
   const labels = openOf(selects).map(({ Cases }) => labelOfBodies(Cases));
   return labels.join(", ");

@@ -2,7 +2,7 @@
  * A `fetch` that calls an HTTP server in the same process, without a port.
  *
  * Requests go through pairs of streams, which Node's HTTP server accepts as connections. So the server parses, limits
- * and answers as in production.
+ * and responds as in production.
  */
 import { Agent, request, type IncomingMessage, type Server } from "node:http";
 import { duplexPair, Readable, type Duplex } from "node:stream";
@@ -10,7 +10,7 @@ import type { Fetch } from "../../sdk/client/exchange.js";
 
 export interface MemoryFetch {
   readonly fetch: Fetch;
-  /** Number of requests whose answer is not complete. */
+  /** Number of requests whose response is not complete. */
   readonly active: number;
   close(): void;
 }

@@ -1,18 +1,18 @@
 /**
  * The faults of one run of an exploration, as data: made at random, shortened, written and read.
  *
- * `7!3b,5a` means the random schedule 7, a worker that dies before its third put-back arrives, and one that dies after
+ * `7!3b,5a` means the random schedule 7, a worker that dies before its third commit arrives, and one that dies after
  * the fifth is stored.
  */
 import { Random } from "../../runs/format/random.js";
 
-/** What can go wrong, by the letter of a plan. `what` is for example `"step charge" of order/17`. */
+/** What can go wrong, by the character that a plan has for it. `what` is for example `"step charge" of order/17`. */
 export const faultTexts = {
-  // At a put-back.
+  // At a commit.
   b: (what: string) => `the worker dies after ${what}, before that is stored`,
   a: (what: string) => `the worker dies after ${what}, when that is stored`,
   d: (what: string) => `the request that stores ${what} is lost`,
-  l: (what: string) => `the answer to the request that stores ${what} is lost`,
+  l: (what: string) => `the response to the request that stores ${what} is lost`,
   c: (what: string) => `the run is cancelled after ${what}`,
   // At an attempt of a step.
   s: (what: string) => `a worker that was taken for dead does ${what} while the next one does it`,
@@ -24,7 +24,7 @@ export type FaultCode = keyof typeof faultTexts;
 export interface Plan {
   /** Seed for the choice among ready cases, the order of requests, and the use of the cache. 0: no randomness. */
   readonly seed: number;
-  /** Each with the number of its put-back or attempt, from 1, such as `3b`. */
+  /** Each with the number of its commit or attempt, from 1, such as `3b`. */
   readonly faults: readonly string[];
 }
 
@@ -34,7 +34,7 @@ const faultsMax = 5;
 export function randomPlan(seed: number, commits: number, codes: string): Plan {
   const random = chanceOf(seed, "plan");
   const below = (end: number) => Math.floor(random.next() * end);
-  // Faults cause further put-backs, so some are placed after those of a run without faults.
+  // Faults cause further commits, so some are placed after those of a run without faults.
   const draw = () => `${1 + below(commits * 1.5)}${codes[below(codes.length)]}`;
   const faults = Array.from({ length: below(faultsMax + 1) }, draw);
   return { seed, faults: faults.sort((a, b) => Number.parseInt(a) - Number.parseInt(b)) };

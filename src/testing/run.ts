@@ -35,7 +35,7 @@ export class Run {
   takenKey: Error | undefined;
   /** Lines of the workers. */
   readonly warnings = new Set<string>();
-  putBacks = 0;
+  commits = 0;
   /** All single faults that a run like this one can have. */
   readonly possible: string[] = [];
   /** What went wrong. */
@@ -45,13 +45,13 @@ export class Run {
   #attempts = 0;
   /** Steps that fail at every attempt. */
   readonly #failing = new Set<string>();
-  /** The step that each process has done since it was last put back. */
+  /** The step that each run has done since it was last committed. */
   readonly #done = new Map<string, string>();
   /** The name of the first step that had each idempotency key. */
   readonly #keys = new Map<string, string>();
   /** The lines at which code in another program has called its steps. */
   readonly #places = new Map<string, string | undefined>();
-  /** Processes that the scenario has started. */
+  /** Runs that the scenario has started. */
   readonly #started = new Set<string>();
 
   constructor(plan: Plan, options: RunOptions) {
@@ -72,7 +72,7 @@ export class Run {
     const label = this.#done.get(id) ?? (isOver ? "end" : journal?.at(-1)?.is);
     this.#done.delete(id);
     const codes = this.#started.has(id) && !isOver ? "badlc" : "badl";
-    const code = this.#next((this.putBacks += 1), codes, `"${label}" of ${id}`);
+    const code = this.#next((this.commits += 1), codes, `"${label}" of ${id}`);
     if (code === "c") await this.#options.cancel(id);
     if (code === "a" || code === "b") this.#options.begin();
     if (code === "b") worker.kill();
@@ -115,7 +115,7 @@ export class Run {
     const code = this.#next((this.#attempts += 1), codes, what);
     if (code === "e") this.#failing.add(what);
     if (code === "f" || this.#failing.has(what)) throw new Error(`${what} fails in this exploration`);
-    // A worker that was taken for dead has lost its lock, so nothing that it publishes is stored.
+    // A worker that was taken for dead has lost its lease, so nothing that it publishes is stored.
     const other = code === "s" ? run({ ...step, publish: () => Promise.resolve() }).catch(() => undefined) : undefined;
     const value = await run(step).finally(() => other);
     this.#done.set(id, `step ${name}`);

@@ -1,11 +1,12 @@
 /**
- * The service in the process of a test, to test processes and programs that use the service.
+ * The service in the same process as a test, to test workflows and programs that use the service.
  *
  * The engine, HTTP, validation and JSON are those of production. Disk, Raft and the clock are replaced: time stands
  * still until {@link TestCluster.advance} moves it.
  */
 import { pino } from "pino";
 import { Registry } from "prom-client";
+import { present } from "../../protocol/frozen/present.js";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { defaultLimits } from "../../api/rules.js";
@@ -32,9 +33,9 @@ import { WorkerClock } from "./worker-clock.js";
 export interface TestClusterOptions {
   /** Decides which of several ready cases fires; default 1. */
   readonly seed?: number;
-  /** Attempts without a put-back after which a state is paused; default 10. */
+  /** Attempts without a commit after which a state is paused; default 10. */
   readonly attemptsMax?: number;
-  /** Workers keep no process in memory, so the code runs from its top each time. */
+  /** Workers keep no run in memory, so the code runs from its top each time. */
   readonly alwaysReplay?: boolean;
   /** Clients and workers work in this namespace, with a token that may write only there. Default: no tokens. */
   readonly namespace?: string | undefined;
@@ -49,7 +50,7 @@ export interface TestClusterOptions {
   readonly isRemote?: boolean;
 }
 
-/** `drop` loses a request, `lose` its answer, and `kill` ends its worker after the request has arrived. */
+/** `drop` loses a request, `lose` its response, and `kill` ends its worker after the request has arrived. */
 export type Fault = "drop" | "lose" | "kill" | undefined;
 
 /** A request that a client or worker is about to send. */
@@ -71,7 +72,7 @@ export interface TestWorker extends Worker {
 
 /** The most processor time in which the cluster must become quiet, ms. Real time would depend on the load of the machine. */
 const quietWithinMs = 30_000;
-/** A longer turn of the event loop does not count for the limits of steps: a debugger may have stopped the process. */
+/** A longer turn of the event loop does not count for the limits of steps: a debugger may have stopped this process. */
 const turnMsMax = 100;
 /** The cluster is quiet after so many turns of the event loop without activity. */
 const quietTurns = 4;
@@ -87,7 +88,7 @@ const failuresMax = 200;
 /** Clients have no timeouts and no pauses, because only the test moves time. */
 const patience = { timeoutMs: Infinity, attemptTimeoutMs: Infinity, pauseMs: 0, pauseMaxMs: 0 } as const;
 
-/** The service in the process of a test. Time stands still until the test moves it. */
+/** The service in the same process as a test. Time stands still until the test moves it. */
 export class TestCluster {
   /** A client of this cluster. */
   readonly client: Client;
@@ -105,7 +106,7 @@ export class TestCluster {
   readonly #options: TestClusterOptions;
   /** Calls of codecs and of {@link onRequest} that have not ended. Time waits for them. */
   #held = 0;
-  /** Such calls so far. */
+  /** How many calls of codecs and of {@link onRequest} have begun so far. */
   #begun = 0;
   #seeds = 0;
   /** Calls of {@link advance} that have not ended. */
@@ -117,8 +118,7 @@ export class TestCluster {
     const { seed = 1, attemptsMax, namespace, clusterVersion: version, isRemote } = options;
     this.#options = options;
     const settings = {
-      ...(attemptsMax !== undefined && { attemptsMax }),
-      ...(version !== undefined && { version }),
+      ...present({ attemptsMax, version }),
       ...(isRemote && { retentionMs: centuryMs, requestMemoryMs: centuryMs }),
     };
     const { pollTime } = this.time;
@@ -174,7 +174,7 @@ export class TestCluster {
   }
 
   /**
-   * Starts a worker of this cluster. It throws if process code does something that a replay cannot repeat, and warns of
+   * Starts a worker of this cluster. It throws if workflow code does something that a replay cannot repeat, and warns of
    * variables whose changes a crash would lose.
    */
   worker(options: Omit<WorkerOptions, "endpoints" | "client" | "clock">): TestWorker {
@@ -216,7 +216,7 @@ export class TestCluster {
   }
 
   /**
-   * Waits until the cluster is quiet: no process runs, and all open requests wait for an event. It does not wait for a step that
+   * Waits until the cluster is quiet: no run is active, and all open requests wait for an event. It does not wait for a step that
    * has exceeded its `timeout` or `heartbeat` in real time.
    * @throws Error after 30 s of processor time
    */
@@ -238,7 +238,7 @@ export class TestCluster {
       if (quiet > 0 || processorMs() <= end) continue;
       if (!this.addRealTime(Infinity)) {
         throw new Error(
-          `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are answered`,
+          `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are being served`,
         );
       }
       end = processorMs() + quietWithinMs;
@@ -266,7 +266,7 @@ export class TestCluster {
    * Moves time forward until `promise` settles, from one timer to the next.
    * @param within limit of virtual time; default one year
    * @throws Error if `promise` does not settle in that time, or nothing is left that could happen. It says what each
-   * process waits for
+   * run waits for
    */
   async complete<T>(promise: Promise<T>, { within = "365 days" }: { readonly within?: Duration } = {}): Promise<T> {
     const end = this.time.now() + durationMs(within);
@@ -288,7 +288,7 @@ export class TestCluster {
     return promise;
   }
 
-  /** @internal Lists the processes that have not ended, with what they wait for. */
+  /** @internal Lists the runs that have not ended, with what they wait for. */
   async waits(): Promise<string> {
     const lines = [];
     for await (const { ID, Status, Selects, PausedReason, LastError } of this.client.states()) {
@@ -355,7 +355,7 @@ export class TestCluster {
     if (fault === "kill") worker?.kill();
     if (fault === undefined) return response;
     await response.body?.cancel();
-    throw this.#failure("answer lost by the test");
+    throw this.#failure("response lost by the test");
   }
 
   /** Sends a request of a worker. If the worker is killed, the request is aborted and never settles. */
@@ -371,7 +371,7 @@ export class TestCluster {
  * Makes a cluster for one test: the production engine and HTTP API, without disk, Raft and real time.
  * ```ts
  * const cluster = createTestCluster({ seed: 7 });
- * cluster.worker({ processes: [order] });
+ * cluster.worker({ workflows: [order] });
  * const started = await cluster.client.start(order, { pizza: "margherita" });
  * await cluster.advance("3 days");
  * ```

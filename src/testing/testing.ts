@@ -1,5 +1,5 @@
 /**
- * `slct/testing`: the service in the process of a test, with time that the test moves. Runs only on Node.
+ * `slct/testing`: the service in the same process as a test, with time that the test moves. Runs only on Node.
  */
 export { explore } from "./explore.js";
 export type { Explored, ExploreOptions } from "./explore.js";

@@ -29,7 +29,7 @@ export class WorkerClock implements Clock {
     };
   };
 
-  /** Of so many runs that execute, those for which virtual time must still wait. */
+  /** Given the number of runs that execute, returns for how many of them virtual time must still wait. */
   awaited(running: number): number {
     if (this.#limits.size === 0) return running;
     const overdue = [...this.#limits].filter(({ leftMs }) => leftMs <= 0);

@@ -23,7 +23,7 @@ async function http(listener: RequestListener): Promise<Connection> {
 }
 
 describe("HTTP", () => {
-  test("sends method, path, headers and body, and reads answers of any length", async () => {
+  test("sends method, path, headers and body, and reads responses of any length", async () => {
     const connection = await http((request, response) => {
       const chunks: Buffer[] = [];
       request.on("data", (chunk: Buffer) => chunks.push(chunk));

@@ -70,7 +70,7 @@ test("a request without a response counts with the time that it has waited", asy
   expect([...samples.latenciesMs].sort((a, b) => a - b)).toEqual([100, 200, 300].map((ms) => ms + drainMs));
 });
 
-test("a wrong answer ends an open loop", async () => {
+test("a wrong response ends an open loop", async () => {
   const time = new Time();
   const samples = new Samples({ fromMs: 0, toMs: 300 });
   const loop = { connections: [0], workload: { step: () => Promise.reject(new Error("wrong")) }, samples, clock: time };

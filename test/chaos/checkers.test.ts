@@ -25,11 +25,11 @@ describe("the order of log indices", () => {
     expect(checkOrder([at(1, 0, 1, true), at(1, 2, 3), at(2, 4, 9, true), at(1, 5, 6)])).toEqual([]);
   });
 
-  test("is wrong when a read has a smaller index than an earlier answer", () => {
+  test("is wrong when a read has a smaller index than an earlier response", () => {
     expect(kinds(checkOrder([at(5, 0, 1, true), at(4, 2, 3)]))).toEqual(["stale"]);
   });
 
-  test("is wrong when a write has no larger index than an earlier answer", () => {
+  test("is wrong when a write has no larger index than an earlier response", () => {
     expect(kinds(checkOrder([at(5, 0, 1), at(5, 2, 3, true)]))).toEqual(["reordered"]);
   });
 
@@ -114,7 +114,7 @@ describe("timers", () => {
 
   test.each<[string, string[], Firing[]]>([
     ["fire once", [], [fired()]],
-    ["are handed out again", [], [fired({ finished: false }), fired()]],
+    ["are delivered again", [], [fired({ finished: false }), fired()]],
     ["are early by log time", ["early"], [fired({ firedMs: 99 })]],
     ["are early by the client's clock", ["early"], [fired({ afterMs: 40 })]],
     ["fire twice", ["duplicated", "duplicated"], [fired(), fired({ firedMs: 200 })]],
@@ -163,7 +163,7 @@ describe("a queue", () => {
       [received("b", 10), received("a", 12)],
     ],
     [
-      "may answer concurrent receivers in any order",
+      "may serve concurrent receivers in any order",
       [],
       [sent("a", 0), sent("b", 2)],
       [received("b", 5), received("a", 5, 9)],

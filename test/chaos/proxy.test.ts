@@ -169,7 +169,7 @@ describe("a proxy", () => {
     expect(one.proxy.counts.truncated).toBe(1);
   });
 
-  test("sends an answered request again, over another connection", async () => {
+  test("sends a request again after its response, over another connection", async () => {
     const one = await open("client");
     one.rules = { client: { replay: 1 } };
     const socket = one.dial();

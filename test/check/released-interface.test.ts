@@ -49,7 +49,7 @@ describe.for(readdirSync(released).filter((name) => /^\d/.test(name)))("release 
     expect(lost).toEqual([]);
   });
 
-  test("routes, with their parameters, bodies and answers", () => {
+  test("routes, with their parameters, bodies and responses", () => {
     expect(routeBreaks({ old: unpack(version, "openapi.json.gz") as Document, today })).toEqual([]);
   });
 

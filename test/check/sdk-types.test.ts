@@ -186,8 +186,8 @@ describe("the types of the platform are those of the project", () => {
   const read = `
       // @ts-expect-error: a signal has no such member
       signal.nothing;
-      const answer: Response = await handler(new Request(url, { signal }));
-      return answer.text();`;
+      const response: Response = await handler(new Request(url, { signal }));
+      return response.text();`;
   test.each([
     { name: "none", lib: ["es2023"], read: "return url;" },
     { name: "DOM", lib: ["es2023", "dom"], read },
@@ -202,7 +202,7 @@ describe("the types of the platform are those of the project", () => {
 test("W49 no declaration has a typed array with a type argument, which TypeScript knows since 5.7", () => {
   const dist = new URL("../../dist/", import.meta.url);
   const files = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((name) =>
-    /^(sdk\/.*|api\/(answers|requests))\.d\.ts$/.test(name),
+    /^(sdk\/.*|api\/(responses|requests))\.d\.ts$/.test(name),
   );
   const having = (pattern: RegExp) => files.filter((name) => pattern.test(readFileSync(new URL(name, dist), "utf8")));
   expect(having(/Uint8Array/)).not.toEqual([]);

@@ -51,7 +51,7 @@ describe("the rows", () => {
     ]);
   });
 
-  test("unfold a child once, also in a circle", () => {
+  test("unfold a child once, also in a cycle", () => {
     const call = (Op: string, Child: string) => ({ Op, Kind: "call" as const, Child });
     const runs = { a: [call("1", "b"), call("2", "b"), call("3", "c")], b: [call("1", "a")] };
     expect(outline(runs)).toEqual(["a 1 open", "-b 1", "a 2", "a 3 closed"]);

@@ -20,7 +20,7 @@ async function open(size: number, flags: readonly string[] = []) {
   const cluster = await ProcessCluster.open(size, flags);
   onTestFinished(() => cluster.close());
   const batch = (id: string, Requests: readonly object[], ShareIndex = true) =>
-    waitFor("all answers", async () => {
+    waitFor("all responses", async () => {
       const call = { method: "POST", headers: { "request-id": id }, body: { Requests, ShareIndex } };
       const { Answers } = (await cluster.call<{ Answers: TestResponse[] }>("/batch", call)).body;
       return Answers.every(({ Status }) => Status < 500) && Answers;

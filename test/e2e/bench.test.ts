@@ -43,7 +43,7 @@ test("a benchmark that is stopped while it waits for its nodes leaves no process
       })),
     );
     const [first = 0, ...others] = nodes;
-    // The other nodes do not answer, so the benchmark has to wait for them.
+    // The other nodes do not respond, so the benchmark has to wait for them.
     for (const pid of others) process.kill(pid, "SIGSTOP");
     process.kill(first, "SIGKILL");
     await waitFor("the end of the first", () => !isAlive(first));

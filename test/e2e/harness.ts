@@ -24,7 +24,7 @@ export interface TestResponse<T = unknown> {
   readonly status: number;
   readonly headers: Headers;
   readonly body: T;
-  /** ID of the node that answered. */
+  /** ID of the node that responded. */
   readonly node: string;
 }
 
@@ -32,7 +32,7 @@ export interface Call {
   readonly method?: string;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Ask this node first, then the others; default: the one that answered last. */
+  /** Ask this node first, then the others; default: the one that responded last. */
   readonly node?: string;
   /** Send the request only once, without retries. */
   readonly once?: boolean;
@@ -179,7 +179,7 @@ export class ProcessCluster {
     rmSync(this.dir, { recursive: true, force: true });
   }
 
-  /** ID of the leader, according to the first node that answers. */
+  /** ID of the leader, according to the first node that responds. */
   async leader(): Promise<string> {
     return waitFor("a leader", async () => {
       const { body } = await this.call<{ Nodes: { ID: string; Role: string; Reachable: boolean }[] }>("/cluster");
@@ -211,7 +211,7 @@ export class ProcessCluster {
       });
       const isOpen = response instanceof Error || response.status === 503 || response.status === 504;
       if (isOpen && !once) {
-        if (performance.now() > end) throw new Error(`no answer to ${method} ${path} within ${responsesWithinMs} ms`);
+        if (performance.now() > end) throw new Error(`no response to ${method} ${path} within ${responsesWithinMs} ms`);
         await pause(retryMs);
         continue;
       }

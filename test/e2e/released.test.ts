@@ -101,7 +101,7 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     expect(await receive(closed.chan)).toBe(closed.value);
   });
 
-  test("has the state that was held, and hands it out when its lock is released or has expired", async () => {
+  test("has the state that was held, and delivers it when its lock is released or has expired", async () => {
     const { Data: lock } = await stateOf(held);
     await cluster.call(`${pathOf(held)}/lock`, { method: "DELETE", headers: { "slct-lock": String(lock) } });
     const { body } = await cluster.call<State[]>(`/state/poll?prefix=${held}&wait=30`);

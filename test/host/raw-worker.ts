@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 /** A message, an event or a command. */
 export type Line = Readonly<Record<string, unknown>>;
 
-export interface Place {
+export interface HostAddress {
   /** Of a node, a balancer or a host. */
   readonly url: string;
   readonly token?: string | undefined;
@@ -27,7 +27,7 @@ export interface Reply {
 /** Returns the messages that answer one of the host. */
 export type Script = (message: Line, worker: RawWorker) => readonly Line[];
 
-export interface RawOptions extends Place {
+export interface RawOptions extends HostAddress {
   readonly name?: string;
   /** Each has the version 1. */
   readonly workflows: readonly string[];
@@ -38,7 +38,7 @@ export interface RawOptions extends Place {
 }
 
 /** Begins a request, whose body the caller writes. */
-export function begin({ url, token, ca, headers }: Place, path: string, method = "POST"): ClientRequest {
+export function begin({ url, token, ca, headers }: HostAddress, path: string, method = "POST"): ClientRequest {
   const all = { "content-type": "application/json", ...(token && { authorization: `Bearer ${token}` }), ...headers };
   const sent = (url.startsWith("https:") ? secureRequest : request)(url + path, { method, headers: all, ca });
   return sent.on("error", () => undefined);
@@ -56,7 +56,7 @@ export async function replyIn<T = Reply>(response: IncomingMessage): Promise<T &
 }
 
 /** @param body bytes and strings are sent as they are */
-export async function ask<T = Reply>(place: Place, method: string, path: string, body?: unknown) {
+export async function ask<T = Reply>(place: HostAddress, method: string, path: string, body?: unknown) {
   const bytes = typeof body === "string" || body instanceof Uint8Array ? body : JSON.stringify(body);
   return replyIn<T>(await responseTo(begin(place, path, method).end(bytes)));
 }
@@ -145,7 +145,7 @@ export class RawWorker {
   }
 
   /** One request, outside of the order that {@link send} keeps. */
-  post(body: unknown, place: Partial<Place> = {}): Promise<Reply> {
+  post(body: unknown, place: Partial<HostAddress> = {}): Promise<Reply> {
     return ask({ ...this.#options, ...place }, "POST", this.path, body);
   }
 

@@ -11,7 +11,7 @@ export interface Fault extends Omit<Case, "seed"> {
 }
 
 const charge = (fields: Partial<StatementOf<"charge">> = {}): Statement => ({ kind: "charge", ...fields });
-const refundable = () => charge({ undo: {} });
+const refundable = () => charge({ compensation: {} });
 const declined = (onlyItem?: number) => charge({ fails: "declines", onlyItem });
 const sleep = (time: string): Statement => ({ kind: "sleep", time });
 const signal = (): Statement => ({ kind: "signal", time: "20m" });
@@ -21,7 +21,7 @@ const main = (...body: Block): Program => ({ main: { body } });
 
 const start = { do: "start", thenWait: "10s" } satisfies Action;
 const tell: Action = { do: "tell", thenWait: "1s" };
-const owing = () => main(charge({ undo: { fails: "declines" } }), declined());
+const owing = () => main(charge({ compensation: { fails: "declines" } }), declined());
 
 export const faults: Readonly<Record<string, Fault>> = {
   "a retry repeats the finished step of a cancelled child": {
@@ -77,7 +77,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
   "a reset overtakes the refund of the child that it cancels": {
     broke: "refund-overtaken",
-    program: { ...main({ kind: "call" }), child: { body: [charge({ undo: { sleep: "1m" } }), sleep("10m")] } },
+    program: { ...main({ kind: "call" }), child: { body: [charge({ compensation: { sleep: "1m" } }), sleep("10m")] } },
     story: [start, { do: "reset" }],
   },
   "after the retention of a child, a retry charges with its refunded key": {
@@ -145,7 +145,11 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
   "the retry of a terminated run that owes hangs": {
     broke: "run-hangs",
-    program: main(charge({ undo: { sleep: "10m" } }), charge({ undo: { fails: "declines" } }), declined()),
+    program: main(
+      charge({ compensation: { sleep: "10m" } }),
+      charge({ compensation: { fails: "declines" } }),
+      declined(),
+    ),
     story: [start, { do: "terminate" }],
   },
   "a cancellation pauses a limited run whose worker has died in its first step": {
@@ -185,14 +189,14 @@ export const faults: Readonly<Record<string, Fault>> = {
       map(2, {
         kind: "go",
         body: [sleep("10m")],
-        other: [sleep("1m"), charge({ once: true, fails: "loses its answer" })],
+        other: [sleep("1m"), charge({ once: true, fails: "loses its response" })],
       }),
     ),
     story: [start],
   },
   "a forced reset loses a refund that has not been made yet": {
     broke: "refund-missing",
-    program: main(charge({ undo: { sleep: "10m" } }), declined()),
+    program: main(charge({ compensation: { sleep: "10m" } }), declined()),
     story: [start, { do: "reset", from: 2, insists: true }],
   },
   "the dry run of a fork leaves out a running step": {

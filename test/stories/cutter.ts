@@ -1,6 +1,6 @@
 /**
  * A proxy that ends the session of a worker after each response that the worker has not given before. Every second time, the host
- * does not get that answer. Answers to replays pass, because without them no session could get any further than the last one.
+ * does not get that response. Responses to replays pass, because without them no session could get any further than the last one.
  */
 import { once } from "node:events";
 import { createServer, request, type IncomingMessage, type ServerResponse } from "node:http";

@@ -22,16 +22,16 @@ export interface Target {
 export interface Request {
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** How long the service may wait before it answers. */
+  /** How long the service may wait before it responds. */
   readonly waitSeconds?: number;
 }
 
 /** After these statuses the outcome is unknown, or nothing was done: the request is repeated. */
 const retriable = new Set([408, 429, 500, 502, 503, 504]);
-/** The log decided these answers. checks/order.ts compares their `Slct-Index`. */
+/** The log decided these responses. checks/order.ts compares their `Slct-Index`. */
 const decided = new Set([200, 201, 404, 409, 412, 422]);
 const pauseMs = 40;
-/** A try ends this long after its wait, because a stopped node accepts connections and never answers. */
+/** A try ends this long after its wait, because a stopped node accepts connections and never responds. */
 const patienceMs = 2500;
 /** An operation whose outcome is still unknown after this time is an error. */
 const giveUpMs = 240_000;

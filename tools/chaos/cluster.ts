@@ -12,7 +12,7 @@ import { isReady, readCluster } from "../../src/cli/local/cluster-status.js";
 import { apiOf, logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 import { builtFile } from "../../src/cli/local/project.js";
 import type { Armed } from "./arming.js";
-import type { Network, Place } from "./network/network.js";
+import type { Network, NodeAddresses } from "./network/network.js";
 import { foundDamage, type OwnEnd } from "./own-end.js";
 
 export interface ChaosClusterOptions {
@@ -26,7 +26,7 @@ export interface ChaosClusterOptions {
 }
 
 interface ChaosNode {
-  readonly place: Place;
+  readonly place: NodeAddresses;
   process: NodeProcess | undefined;
   /** How its last process ended; undefined while it runs. */
   end: string | undefined;
@@ -228,7 +228,7 @@ export class ChaosCluster {
   }
 
   /**
-   * Arms one failpoint of the node and disarms the others; null disarms all. It waits for the node's answer for at most
+   * Arms one failpoint of the node and disarms the others; null disarms all. It waits for the node's response for at most
    * three seconds, because the node may be stopped.
    */
   async arm(id: string, armed: Armed | null): Promise<void> {

@@ -1,4 +1,4 @@
-/** Runs a normal node, and arms its failpoints when the parent process sends a message. It answers each message. */
+/** Runs a normal node, and arms its failpoints when the parent process sends a message. It responds to each message. */
 import { armFailpoints } from "../../cluster/failpoint.js";
 import { strikeAt, type Armed } from "./arming.js";
 

@@ -10,15 +10,15 @@ export interface Span {
   readonly toMs: number;
 }
 
-/** Each probe writes to another node, so one node that does not answer does not look like an unavailable cluster. */
+/** Each probe writes to another node, so one node that does not respond does not look like an unavailable cluster. */
 const probes = 3;
 const probePaceMs = 50;
 const probeTimeoutMs = 1000;
 const lookPaceMs = 100;
 
 export class Observer {
-  /** The latest answer to a probe. */
-  last = "no answer yet";
+  /** The latest response to a probe. */
+  last = "no response yet";
   /** Monotonic times at which a probe was acknowledged, ascending. */
   readonly #acknowledgedMs: number[] = [performance.now()];
   /** The leader of each term, and when it was first seen. */

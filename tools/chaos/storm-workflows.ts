@@ -34,7 +34,7 @@ type Key = Pick<StepContext, "idempotencyKey" | "signal">;
 async function book({ url }: Order, what: string, { idempotencyKey, signal }: Key): Promise<void> {
   const response = await fetch(`${url}/${what}?key=${encodeURIComponent(idempotencyKey)}`, { method: "POST", signal });
   const text = await response.text();
-  if (!response.ok) throw new Error(`${what} was answered ${response.status} ${text}`);
+  if (!response.ok) throw new Error(`${what} was responded ${response.status} ${text}`);
 }
 
 export const sequence = workflow("storm-sequence", { version: 1 }, async (p, order: Order) => {
@@ -175,7 +175,7 @@ export const sleeper = workflow("storm-sleeper", { version: 1 }, async (p, order
 });
 
 const plain = [sequence, race, threads, child, family, door, rendering, saga, sleeper];
-export const processes = [...plain, ...counter.workflows, ...flowWorkflows()];
+export const workflows = [...plain, ...counter.workflows, ...flowWorkflows()];
 
 /** The journal of one version does not fit another. */
 export const versioned = (version: number) =>

@@ -37,7 +37,7 @@ export class Bank {
 
   call(order: Order, key: string, attempt: number, worker: WorkerInfo | undefined): EventOf<"call"> {
     const flaw = this.#isBroken ? order.fails : undefined;
-    const isApplied = flaw === undefined || flaw === "loses its answer";
+    const isApplied = flaw === undefined || flaw === "loses its response";
     const hasFailed = !isApplied || (flaw !== undefined && attempt === 1);
     const isCharge = order.kind !== "refund" && order.kind !== "mail";
     const receipt = isApplied && isCharge ? this.#charge(order, key) : undefined;
@@ -58,7 +58,7 @@ export class Bank {
   }
 
   /** Without a receipt, it refunds all that the run was given for the charge and that still stands. */
-  #refund({ path, run, undoes: compensates }: Order, key: string): void {
+  #refund({ path, run, compensates }: Order, key: string): void {
     const refunds = this.#history.all("refunded");
     if (refunds.some((refund) => refund.key === key && refund.path === path)) return;
     const calls = this.#history.all("call").filter((call) => call.path === compensates?.path && call.run === run);

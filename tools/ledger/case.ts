@@ -52,13 +52,13 @@ export interface Definition {
 export const ratePeriodMs = 120_000;
 
 /** How a call of the bank fails while the bank is broken. Only a call that loses its response has an effect. */
-export type Flaw = "declines" | "is down" | "loses its answer";
+export type Flaw = "declines" | "is down" | "loses its response";
 
 export interface Effect {
   readonly fails?: Flaw | undefined;
   /** In a map, and in the children that its items call, only this item fails. */
   readonly onlyItem?: number | undefined;
-  /** The bank applies the call at once, and answers after this time. */
+  /** The bank applies the call at once, and responds after this time. */
   readonly seconds?: number | undefined;
 }
 
@@ -95,7 +95,7 @@ export type Statement =
   | (Effect & {
       readonly kind: "charge";
       readonly once?: boolean | undefined;
-      readonly undo?: Compensation | undefined;
+      readonly compensation?: Compensation | undefined;
     })
   | (Effect & { readonly kind: "activity" })
   /** Each item of a map has its own objects. */
@@ -164,7 +164,7 @@ export interface Repair {
   readonly isFixed?: boolean | undefined;
   /** If a refusal offers `force`, the operator gives it. */
   readonly insists?: boolean | undefined;
-  readonly losesAnswer?: boolean | undefined;
+  readonly losesResponse?: boolean | undefined;
   readonly dropSignals?: boolean | undefined;
   /** A retry tries the steps in backoff at once. */
   readonly now?: boolean | undefined;
@@ -191,7 +191,7 @@ export type Deed =
   | { readonly do: "await refund" }
   /** The bank is fixed, or breaks again. */
   | { readonly do: "toggle bank" }
-  /** A worker dies at one of the next writes, or loses its answer. `skips` writes succeed first. */
+  /** A worker dies at one of the next writes, or loses its response. `skips` writes succeed first. */
   | { readonly do: "crash"; readonly skips?: number | undefined; readonly isStored?: boolean | undefined }
   | { readonly do: "lose"; readonly skips?: number | undefined }
   /** No worker runs during this action and so many further ones. */

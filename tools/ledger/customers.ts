@@ -62,7 +62,7 @@ export async function ask(stage: Stage, number: number | undefined): Promise<voi
   if (run === undefined) return;
   const value = `question ${stage.nextNumber()}`;
   const record = (response: unknown) =>
-    stage.history.add({ is: "asked", run, value, answer: response as string | Error });
+    stage.history.add({ is: "asked", run, value, response: response as string | Error });
   stage.history.note(`${run.ID} is asked "${value}"`);
   stage.client.run(run.ID).ask("question", value, { wait: "30s" }).then(record, record);
 }

@@ -20,7 +20,7 @@ interface Style {
   readonly dice: Dice;
   readonly theme: Theme;
   readonly leaves: readonly Kind[];
-  readonly undoChance: number;
+  readonly compensationChance: number;
   readonly slowChance: number;
   readonly bugChance: number;
 }
@@ -30,13 +30,13 @@ export function drawProgram(dice: Dice, theme: Theme): Program {
     dice,
     theme,
     leaves: [dice.pick(theme.leaves), dice.pick(theme.leaves)],
-    undoChance: dice.pick(theme.undoChances),
+    compensationChance: dice.pick(theme.compensationChances),
     slowChance: dice.pick([0, 0, 0.4]),
     bugChance: dice.maybe(theme.bugChance ?? 0, 0.6) ?? 0,
   };
   const main = drawDefinition(style, drawBlock(style, dice.pick(theme.nestings)));
   // Often only the caller or only the child compensates.
-  const below = { ...style, undoChance: dice.pick(theme.undoChances) };
+  const below = { ...style, compensationChance: dice.pick(theme.compensationChances) };
   const child = startsChild(main) ? drawDefinition(below, dice.maybe(0.45, drawBlock(below, [])) ?? []) : undefined;
   return {
     main,
@@ -154,17 +154,17 @@ function drawWait({ dice, theme }: Style, kind: "signal" | "request" | "approval
 }
 
 function drawCharge(style: Style): Statement & { readonly kind: "charge" } {
-  const { dice, theme, undoChance: compensationChance } = style;
+  const { dice, theme, compensationChance } = style;
   return {
     kind: "charge",
     ...drawEffect(style, theme.failChance ?? 0.3),
     once: dice.flag(0.5),
-    undo: dice.maybe(compensationChance, drawCompensation(style)),
+    compensation: dice.maybe(compensationChance, drawCompensation(style)),
   };
 }
 
 function drawEffect({ dice, slowChance }: Style, failChance: number): Effect {
-  const fails = dice.maybe(failChance, dice.pick(["declines", "declines", "is down", "loses its answer"]));
+  const fails = dice.maybe(failChance, dice.pick(["declines", "declines", "is down", "loses its response"]));
   const onlyItem = fails && dice.pick([0, 1, undefined]);
   return { fails, onlyItem, seconds: dice.maybe(slowChance, dice.pick([5, 20, 45])) };
 }

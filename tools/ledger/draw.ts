@@ -128,7 +128,7 @@ function drawRepair(dice: Dice, verb: Repair["do"], program: Program): Repair {
     from: goesBack ? dice.maybe(verb === "retry" ? 0.25 : 0.8, 1 + dice.below(6)) : undefined,
     isFixed: dice.flag(goesBack ? 0.5 : 0),
     insists: dice.flag(goesBack || verb === "settle" ? 0.3 : 0),
-    losesAnswer: dice.flag(0.1),
+    losesResponse: dice.flag(0.1),
     dropSignals: dice.flag(verb === "retry" || verb === "reset" ? 0.15 : 0),
     now: dice.flag(verb === "retry" ? 0.1 : 0),
     toNewest: dice.flag(verb === "reset" ? 0.3 : 0),

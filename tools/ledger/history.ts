@@ -27,7 +27,7 @@ export interface Order {
   /** The path of the take whose place the code holds. */
   readonly place?: string | undefined;
   /** Of a refund: the path of its charge, and the receipt if the code has it. */
-  readonly undoes?: { readonly path: string; readonly receipt?: string | undefined };
+  readonly compensates?: { readonly path: string; readonly receipt?: string | undefined };
   readonly mail?: { readonly quote: string; readonly promise: string };
 }
 
@@ -99,15 +99,15 @@ export type Happening =
       readonly receipt: string | undefined;
       readonly hasFailed: boolean;
     })
-  /** The bank has answered the call with this index, and its step still waited for that. */
-  | { readonly is: "answer"; readonly call: number }
+  /** The bank has responded to the call with this index, and its step still waited for that. */
+  | { readonly is: "response"; readonly call: number }
   | (Pick<Order, "kind" | "path" | "run"> & { readonly is: "charged"; readonly receipt: string })
   | (Pick<Order, "path" | "run"> & { readonly is: "refunded"; readonly receipt: string; readonly key: string })
   | { readonly is: "started"; readonly id: string; readonly priority: number }
   | { readonly is: "stop"; readonly isStopped: boolean }
   | { readonly is: "scheduled"; readonly overlap: Overlap; readonly ids: readonly string[] }
   | { readonly is: "told"; readonly run: Run; readonly value: string }
-  | { readonly is: "asked"; readonly run: Run; readonly value: string; readonly answer: string | Error }
+  | { readonly is: "asked"; readonly run: Run; readonly value: string; readonly response: string | Error }
   | { readonly is: "approved"; readonly path: string; readonly quote: string }
   | Attempt
   | { readonly is: "look"; readonly runs: readonly Run[] }

@@ -16,7 +16,7 @@ interface Command {
   readonly call: (options: VerbOptions) => Promise<unknown>;
 }
 
-type Manner = Pick<Repair, "insists" | "losesAnswer">;
+type Manner = Pick<Repair, "insists" | "losesResponse">;
 
 export async function repair(stage: Stage, action: Repair): Promise<void> {
   const command = action.do === "settle" ? await settlementFor(stage, action) : await commandFor(stage, action);
@@ -40,11 +40,7 @@ export async function recover(stage: Stage, run: Run): Promise<void> {
 }
 
 /** @returns whether the verb was accepted */
-async function perform(
-  stage: Stage,
-  command: Command,
-  { insists, losesAnswer: losesResponse }: Manner,
-): Promise<boolean> {
+async function perform(stage: Stage, command: Command, { insists, losesResponse }: Manner): Promise<boolean> {
   const { verb, run, options = {}, copy } = command;
   const dryRun = command.dryRun && (await stage.outcomeOf(command.dryRun(options)));
   const event = stage.history.add<Omit<EventOf<"verb">, "index" | "atMs">>({
@@ -57,14 +53,14 @@ async function perform(
     refusal: dryRun?.error,
   });
   if (event.refusal === undefined) {
-    stage.losesAnswer = losesResponse === true;
+    stage.losesResponse = losesResponse === true;
     event.refusal = (await stage.outcomeOf(command.call(options))).error;
-    stage.losesAnswer = false;
+    stage.losesResponse = false;
     await stage.look();
   }
   if (event.refusal === undefined) return true;
   if (!insists || dryRun === undefined || !/\bforce\b/i.test(event.refusal.message)) return false;
-  return perform(stage, { ...command, options: { ...options, force: true } }, { losesAnswer: losesResponse });
+  return perform(stage, { ...command, options: { ...options, force: true } }, { losesResponse });
 }
 
 async function commandFor(stage: Stage, action: Repair): Promise<Command | undefined> {
@@ -190,7 +186,7 @@ async function settlementFor(stage: Stage, action: Repair): Promise<Command | un
 }
 
 function unfinishedCalls(history: History): EventOf<"call">[] {
-  const responded = new Set(history.all("answer").map(({ call }) => call));
+  const responded = new Set(history.all("response").map(({ call }) => call));
   return lastOfEach(history.all("call"), ({ path }) => path)
     .filter((call) => call.kind !== "credit" && call.worker !== undefined)
     .filter((call) => call.hasFailed || !responded.has(call.index));

@@ -72,7 +72,7 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
     case "crash":
       return fleet.arm(action.isStored ? "dies after" : "dies before", action.skips ?? 0);
     case "lose":
-      return fleet.arm("loses the answer to", action.skips ?? 0);
+      return fleet.arm("loses the response to", action.skips ?? 0);
     case "outage":
       return fleet.killAll();
     case "deploy":

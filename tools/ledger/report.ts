@@ -75,7 +75,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "told":
       return [`${event.run.ID} is told "${event.value}"`];
     case "asked":
-      return [`"${event.value}" gets the answer ${String(event.answer)}`];
+      return [`"${event.value}" gets the response ${String(event.response)}`];
     case "approved":
       return [`${event.quote} is approved`];
     case "verb":
@@ -92,7 +92,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
       return ["all is fixed"];
     case "note":
       return [event.text];
-    case "answer":
+    case "response":
     case "charged":
     case "begin":
     case "result":

@@ -34,7 +34,7 @@ export class Stage {
   readonly fleet: Fleet;
   readonly client: Client;
   /** The next write of the client loses its response. */
-  losesAnswer = false;
+  losesResponse = false;
   readonly #readOutputs = new Set<string>();
   #numbers = 0;
 
@@ -90,7 +90,7 @@ export class Stage {
     await this.cluster.complete(settled, { within: 0 }).catch(() => undefined);
     for (let seconds = 0; seconds < responseSecondsMax && outcome === undefined; seconds++)
       await this.cluster.advance("1s");
-    return outcome ?? { error: new Error(`the call has got no answer for ${responseSecondsMax} s`) };
+    return outcome ?? { error: new Error(`the call has got no response for ${responseSecondsMax} s`) };
   }
 
   /** A codec hides the error of a run from the list. */
@@ -112,8 +112,8 @@ export class Stage {
   }
 
   async #send(url: string, init: RequestInit): Promise<Response> {
-    const isLost = this.losesAnswer && (init.method ?? "GET") !== "GET";
-    if (isLost) this.losesAnswer = false;
+    const isLost = this.losesResponse && (init.method ?? "GET") !== "GET";
+    if (isLost) this.losesResponse = false;
     const response = await this.cluster.fetch(url, init);
     return isLost ? loseResponse(response) : response;
   }

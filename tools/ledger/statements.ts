@@ -163,12 +163,12 @@ async function chargeWithCompensation(statement: StatementOf<"charge">, frame: F
   const { p, code } = frame;
   const path = pathOf(statement, frame);
   // A loop refuses `p.defer`.
-  const compensation = frame.isInLoop ? undefined : statement.undo;
+  const compensation = frame.isInLoop ? undefined : statement.compensation;
   const defer = ({ fails, sleep }: Compensation, receipt?: string) =>
     p.defer(async () => {
       if (sleep !== undefined) await p.sleep(sleep);
       const refund = orderOf("refund", pathOf(statement, frame, "refund"), { fails }, frame);
-      await step({ ...refund, undoes: { path, receipt } }, frame);
+      await step({ ...refund, compensates: { path, receipt } }, frame);
     });
 
   if (compensation?.isEarly) defer(compensation);

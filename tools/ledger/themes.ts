@@ -14,7 +14,7 @@ export interface Theme {
   /** A program picks two of these statements for the inside of its blocks. */
   readonly leaves: readonly Kind[];
   /** `main` and its children each pick one of these as the chance that a charge has a refund. */
-  readonly undoChances: readonly number[];
+  readonly compensationChances: readonly number[];
   /** The chances that a refund fails, and that it sleeps first. */
   readonly refundChances?: { readonly fails: number; readonly sleeps: number };
   /** The chance that a charge inside the blocks fails. Default 0.3. */
@@ -38,7 +38,7 @@ const blocks: readonly Kind[] = ["scope", "map", "map", "go", "all", "take", "lo
 const anything: Theme = {
   nestings: blocks.flatMap((outer) => [[outer], ...blocks.map((inner) => [outer, inner])]),
   leaves: ["signal", "approval", "request", "activity", "message", "uuid", "call", "call", "charge"],
-  undoChances: [0, 0.6, 1],
+  compensationChances: [0, 0.6, 1],
   bugChance: 0.1,
   scenes: [
     ["cancel"],
@@ -54,7 +54,7 @@ const anything: Theme = {
 const fanOut: Theme = {
   nestings: [["map"], ["map"], ["map"], ["all"], ["go"], ["scope"], ["spawn"], ["map", "go"], ["scope", "map"]],
   leaves: ["call", "call", "call", "message", "message", "activity"],
-  undoChances: [0, 0, 0.6, 1],
+  compensationChances: [0, 0, 0.6, 1],
   scenes: [
     ["retry"],
     ["retry"],
@@ -70,7 +70,7 @@ const fanOut: Theme = {
 const compensations: Theme = {
   nestings: [[], [], ["scope"], ["map"], ["map", "go"], ["spawn"]],
   leaves: ["charge", "charge", "charge", "call", "uuid"],
-  undoChances: [1],
+  compensationChances: [1],
   scenes: [
     ["retry"],
     ["reset"],
@@ -87,14 +87,14 @@ const compensations: Theme = {
 const objects: Theme = {
   nestings: [["scope"], ["map"], ["map"], ["all"]],
   leaves: ["message"],
-  undoChances: [0],
+  compensationChances: [0],
   scenes: [["retry"], ["retry"], ["cancel", "reset"]],
 };
 
 const cancelledChildren: Theme = {
   nestings: [[], ["map"], ["spawn"]],
   leaves: ["call"],
-  undoChances: [1],
+  compensationChances: [1],
   refundChances: { fails: 0.2, sleeps: 0.9 },
   scenes: [["reset"]],
 };
@@ -102,7 +102,7 @@ const cancelledChildren: Theme = {
 const debts: Theme = {
   nestings: [[]],
   leaves: ["charge"],
-  undoChances: [1],
+  compensationChances: [1],
   refundChances: { fails: 0.6, sleeps: 0.8 },
   scenes: [
     ["await refund", "terminate"],
@@ -114,7 +114,7 @@ const debts: Theme = {
 const bugs: Theme = {
   nestings: [[], [], ["loop"]],
   leaves: ["signal", "signal", "signal", "approval"],
-  undoChances: [0, 0, 1],
+  compensationChances: [0, 0, 1],
   bugChance: 1,
   timeoutChance: 0.4,
   scenes: [["cancel"], ["terminate", "reset"], ["terminate", "deploy", "reset"]],
@@ -123,7 +123,7 @@ const bugs: Theme = {
 const takes: Theme = {
   nestings: [["map", "take"], ["map", "take"], ["map", "try", "take"], ["go", "take"], ["loop", "take"], ["take"]],
   leaves: ["charge", "activity", "sleep"],
-  undoChances: [0, 0, 0, 0.6],
+  compensationChances: [0, 0, 0, 0.6],
   failChance: 0.5,
   scenes: [["retry"], ["reset"], ["fork"], ["terminate", "reset"], ["crash"]],
 };
@@ -131,7 +131,7 @@ const takes: Theme = {
 const inputs: Theme = {
   nestings: [[], [], ["loop"], ["loop"], ["scope"], ["go"], ["map"]],
   leaves: ["signal", "signal", "approval", "approval", "request"],
-  undoChances: [0, 0.6, 1],
+  compensationChances: [0, 0.6, 1],
   bugChance: 0.4,
   scenes: [
     ["terminate", "reset"],
@@ -147,7 +147,7 @@ const inputs: Theme = {
 const time: Theme = {
   nestings: [[], ["loop"], ["loop"], ["go"], ["loop", "go"], ["map"]],
   leaves: ["clock", "clock", "listen", "listen", "signal", "approval"],
-  undoChances: [0, 0.6],
+  compensationChances: [0, 0.6],
   deadlineChance: 0.8,
   scenes: [["outage", "tell"], ["outage", "tell"], ["outage", "approve"], ["crash"], ["outage", "reset"], ["retry"]],
 };
@@ -155,7 +155,7 @@ const time: Theme = {
 const retention: Theme = {
   nestings: [["spawn"]],
   leaves: ["charge", "call"],
-  undoChances: [0, 1],
+  compensationChances: [0, 1],
   refundChances: { fails: 0.1, sleeps: 0.1 },
   outwaitsRetention: true,
   scenes: [
@@ -168,14 +168,14 @@ const retention: Theme = {
 const references: Theme = {
   nestings: [[], [], [], ["map"], ["scope"]],
   leaves: ["ask"],
-  undoChances: [0, 0.6],
+  compensationChances: [0, 0.6],
   scenes: [["outage", "restart desk"]],
 };
 
 const limits: Theme = {
   nestings: [[], [], ["map"], ["spawn"]],
   leaves: ["charge", "call", "activity"],
-  undoChances: [0, 1],
+  compensationChances: [0, 1],
   limitChance: 0.8,
   crashChance: 0.6,
   scenes: [
@@ -192,7 +192,7 @@ const limits: Theme = {
 const changedCode: Theme = {
   nestings: [["since"], ["loop", "since"], ["map", "since"], ["since", "scope"]],
   leaves: ["charge", "call", "signal", "uuid", "sleep"],
-  undoChances: [0, 0.6],
+  compensationChances: [0, 0.6],
   scenes: [["deploy"], ["crash", "deploy"], ["deploy", "retry"], ["deploy", "reset"], ["deploy", "fork"]],
 };
 

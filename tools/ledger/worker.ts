@@ -14,7 +14,7 @@ import type { Interpreter } from "./python/interpreter.js";
 import { PythonSession } from "./python/session.js";
 import type { Outside } from "./statements.js";
 
-export type Fault = "dies before" | "dies after" | "loses the answer to";
+export type Fault = "dies before" | "dies after" | "loses the response to";
 
 export interface Surroundings {
   readonly played: Case;
@@ -173,7 +173,7 @@ export class LedgerWorker {
     const { bank, history } = this.#around;
     const call = bank.call(order, idempotencyKey, attempt, this.info);
     if (order.seconds !== undefined) await this.#takeTime(order.seconds * 1000, signal);
-    history.add({ is: "answer", call: call.index });
+    history.add({ is: "response", call: call.index });
     if (!call.hasFailed) return call.receipt ?? "done";
     const message = `${order.path} ${order.fails}`;
     if (order.fails === "declines") throw new this.#sdk.Failure(message, { code: "bank" });
@@ -202,13 +202,13 @@ export class LedgerWorker {
     this.#busyTurns = reactionTurns;
     if (fault === "dies after" && !this.isDead) this.#hooks.onCrash();
     if (this.isDead) return never();
-    return fault === "loses the answer to" ? loseResponse(await sending) : sending;
+    return fault === "loses the response to" ? loseResponse(await sending) : sending;
   }
 }
 
 export async function loseResponse(response: Response): Promise<never> {
   await response.text();
-  throw new TypeError("fetch failed: the answer is lost");
+  throw new TypeError("fetch failed: the response is lost");
 }
 
 function never(): Promise<never> {

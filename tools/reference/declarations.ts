@@ -122,7 +122,7 @@ function parameterText(parameter: ts.ParameterDeclaration, isOptional: boolean):
 function resultText(type: string): string {
   const value = shortType(type).replace(/^Promise<(.*)>$/, "$1");
   if (value.includes('D["vars"]')) return "Vars";
-  if (value.startsWith("SchemaOutput")) return "Answer";
+  if (value.startsWith("SchemaOutput")) return "Reply";
   return value.replace(/^AsyncGenerator<(\w+).*/, "AsyncGenerator of $1").replace(/<.*>/, "");
 }
 

@@ -63,10 +63,10 @@ export async function schemasText(): Promise<string> {
      *
      * \`REWRITE=1 npx vitest run test/check/response-schemas\` writes this file again.
      */
-    import type { AnswerName } from "../schemas/contract.js";
+    import type { ResponseName } from "../schemas/contract.js";
     import type { Schema } from "../schemas/schema.js";
 
-    export const answerSchemas: Readonly<Record<AnswerName, Schema>> = ${JSON.stringify(generate())};`;
+    export const responseSchemas: Readonly<Record<ResponseName, Schema>> = ${JSON.stringify(generate())};`;
   return format(text, { ...(await resolveConfig(schemasFile)), filepath: schemasFile });
 }
 

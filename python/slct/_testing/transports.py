@@ -11,7 +11,7 @@ from typing import Any
 from .. import _background
 from .._errors import SlctError
 from .._failover import Attempt, Failed, Response, _is_end_of_wait, read_response
-from .._request import Answer, Request, given, milliseconds
+from .._request import NodeResponse, Request, given, milliseconds
 from .._settings import read_settings
 from .._transport import Transport, _to_httpx
 
@@ -23,7 +23,7 @@ WATCH_EVERY = 0.25
 
 
 class Plain(Transport):
-    """Its requests wait for nothing but their answer."""
+    """Its requests wait for nothing but their response."""
 
     def __init__(self, url: str) -> None:
         super().__init__(read_settings(url, "", "", None, {}), math.inf)
@@ -32,7 +32,7 @@ class Plain(Transport):
         self._is_cut = False
         self.on_poll: Callable[[str], object] = lambda _: None
 
-    async def send(self, request: Request) -> Answer:
+    async def send(self, request: Request) -> NodeResponse:
         if self._is_cut:
             raise asyncio.CancelledError
         task = asyncio.current_task()
@@ -46,7 +46,7 @@ class Plain(Transport):
             raise body
         if request.path.endswith("/poll"):
             self.on_poll(request.path)
-        return Answer(response.status, body, response.headers.get("slct-warning"), 0, False)
+        return NodeResponse(response.status, body, response.headers.get("slct-warning"), 0, False)
 
     def cut(self) -> None:
         """Cancels the tasks that send a request, now and later."""
@@ -83,7 +83,7 @@ class Control(Plain):
         body = given(RealMs=None if seconds is None else milliseconds(seconds))
         return bool((await super().send(Request("POST", "/test/waited", body=body))).body["Moves"])
 
-    async def send(self, request: Request) -> Answer:
+    async def send(self, request: Request) -> NodeResponse:
         if in_worker.get():
             # The cluster is not quiet while the caller runs.
             return await self._own.send(request)
@@ -96,7 +96,7 @@ class Control(Plain):
             response = await self._watched(self._once(replace(request, headers=headers), 0, waited))
             waited += int(response.headers.get("slct-test-waited", 0)) / 1000
             if not isinstance(body := self._read(request, response), SlctError):
-                return Answer(response.status, body, response.headers.get("slct-warning"), waited, False)
+                return NodeResponse(response.status, body, response.headers.get("slct-warning"), waited, False)
             is_early = "slct-test-waited" in response.headers and milliseconds(wait - waited) != 0
             if not (is_early and _is_end_of_wait(body)):
                 raise body

@@ -18,7 +18,7 @@ from .transports import Control, Plain, in_worker
 Activities: TypeAlias = Mapping[str, Sequence[Callable[..., Any]] | Mapping[str, Callable[..., Any]]]
 """By queue: functions, or functions by their names."""
 
-# In seconds. With a lease a worker sends no pulses, which mean nothing in virtual time.
+# In seconds. With a lease a worker sends no heartbeats, which mean nothing in virtual time.
 LEASE = 30
 END_MAX = 5
 

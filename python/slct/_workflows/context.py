@@ -77,24 +77,26 @@ def set_vars(**values: object) -> None:
     branch.send({"Do": "vars", "Value": encode(values, "vars")}, branch.here())
 
 
-def defer(undo: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
+def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
     """Registers a compensation: a step or workflow code that is called if the run fails or is cancelled.
 
     The last compensation runs first. The body of a loop cannot register one.
     """
-    if isinstance(undo, Workflow):
-        raise TypeError(f"defer takes a function. To start a child, write slct.defer(slct.call, {undo.name}, …)")
-    if not callable(undo):
+    if isinstance(compensation, Workflow):
+        raise TypeError(
+            f"defer takes a function. To start a child, write slct.defer(slct.call, {compensation.name}, …)"
+        )
+    if not callable(compensation):
         raise TypeError("defer takes a function and its arguments: slct.defer(refund, receipt)")
     branch = branch_for("slct.defer")
-    key, place = f"undo {len(branch.execution.undos) + 1}", branch.here()
+    key, place = f"undo {len(branch.execution.compensations) + 1}", branch.here()
 
     async def compensate() -> None:
         branch.place = place
-        await invoke(undo, *args, **kwargs)
+        await invoke(compensation, *args, **kwargs)
 
     if not branch.scope.is_over:
-        branch.execution.undos[key] = branch, compensate
+        branch.execution.compensations[key] = branch, compensate
         branch.send({"Do": "defer", "Op": branch.path, "Key": key}, place)
 
 

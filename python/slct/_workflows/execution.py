@@ -297,7 +297,7 @@ class Execution:
         self.open: dict[str, Operation] = {}
         # By operation. The thread of the session reads it.
         self.steps: dict[str, StepCall] = {}
-        self.undos: dict[str, tuple[Branch, Callable[[], Awaitable[Any]]]] = {}
+        self.compensations: dict[str, tuple[Branch, Callable[[], Awaitable[Any]]]] = {}
         self.held: dict[asyncio.Task[Any], Held] = {}
         # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
         self.watched: object = None

@@ -79,7 +79,7 @@ def select(choice: Literal["random", "order"] = "random", /, **cases: Case[Any])
 
 
 def free(place: Place) -> None:
-    """Gives back the place of a take."""
+    """Releases the place of a take."""
     if not isinstance(place, Place):
         raise TypeError("free needs the place that a take has got. A select has it as its value")
     branch = branch_for("slct.free")

@@ -36,7 +36,7 @@ class Turns:
             self.execution.on_message = interception.message
         self._main_scope = self.execution.main.scope
         # Compensations share a scope, because after a retry one of them can wait while the next ones run.
-        self._undoing = Scope(self.execution, self.execution.root)
+        self._compensating = Scope(self.execution, self.execution.root)
         self._task: asyncio.Task[Any] | None = None
 
     def turn(self, events: list[Wire]) -> list[Wire]:
@@ -75,9 +75,9 @@ class Turns:
             message.causes = execution.causes
             self._task.cancel(message)
         elif "Undo" in event:
-            branch, undo = execution.undos[event["Undo"]]
-            branch.scope = self._undoing
-            self._begin(branch, undo, {"Do": "next", "Key": event["Undo"]})
+            branch, compensation = execution.compensations[event["Undo"]]
+            branch.scope = self._compensating
+            self._begin(branch, compensation, {"Do": "next", "Key": event["Undo"]})
 
     def _answer(self, event: Wire) -> None:
         execution = self.execution
@@ -113,7 +113,7 @@ class Turns:
                     scope.end()
 
         task = execution.loop.start(
-            settled(scope, code, is_shared=scope is self._undoing), branch, contextvars.Context()
+            settled(scope, code, is_shared=scope is self._compensating), branch, contextvars.Context()
         )
         task.add_done_callback(end)
         return task

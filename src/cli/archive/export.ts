@@ -43,7 +43,7 @@ export async function* exportRuns(job: Export): AsyncGenerator<Written> {
   const mustExist = job.folder?.hasArchive ?? false;
   let progress = await readProgress(store, scope, { signal, warn: source.warn, mustExist });
   rememberFolder(job);
-  // A new archive begins with the oldest run that is left, while retention goes on deleting.
+  // A new archive begins with the oldest run that is left, while retention continues to delete runs.
   const isNew = progress.CompleteUntil === undefined;
   let files = filesOf(linesOf(source, progress.LastRuns, untilMs), job);
   for (let next = await files.next(); next.done !== true; next = await files.next()) {

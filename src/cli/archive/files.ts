@@ -8,7 +8,7 @@ import { gunzip, gzip } from "node:zlib";
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
 import { exits, Stopped } from "../errors.js";
 
-/** Of each line, and of `export.json`. */
+/** The number of the format that each line and `export.json` have. */
 export const archiveFormat = 1;
 
 export const hourMs = 3_600_000;

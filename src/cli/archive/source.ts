@@ -12,7 +12,7 @@ import { lineOf, type End } from "./files.js";
 
 export interface Source {
   readonly client: Pick<Client, "listRuns" | "getRun" | "getTimeline">;
-  /** For large values. */
+  /** Large values are downloaded through this transport. */
   readonly transport: Pick<Transport, "open">;
   readonly calls: CallOptions;
   readonly prefix: string;
@@ -26,7 +26,7 @@ export interface Source {
 export interface Line {
   readonly end: End;
   readonly bytes: Buffer;
-  /** Of the large values that it refers to. */
+  /** The keys of the large values that the run refers to. */
   readonly keys: readonly string[];
 }
 
@@ -35,10 +35,10 @@ type Ended = RunSummaryOut & End;
 
 /** Runs that are read at the same time. */
 const readsMax = 8;
-/** So many of the newest runs are searched for one that a codec can read. */
+/** The export searches at most this many of the newest runs for one that a codec can read. */
 const witnessesMax = 1000;
 
-/** The answer 503 of a node that has no store, or whose store refuses one value, stays the same. So it is not retried. */
+/** The response 503 of a node that has no store, or whose store refuses one value, stays the same. So it is not retried. */
 export function isRefusedByStore(error: unknown): boolean {
   const lasting: readonly unknown[] = ["not_configured", "denied", "refused", "bad_url"];
   return isSlctError(error, "no_store") && lasting.includes(error.details["reason"]);

@@ -18,7 +18,7 @@ import { ageText, visible } from "../text.js";
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** A sweep reads all records, and the node answers at its end. */
+/** A sweep reads all records, and the node responds at its end. */
 const sweepMsMax = 3_600_000;
 /** A sweep that fails later than this is not asked for again. */
 const retryMsMax = 5000;

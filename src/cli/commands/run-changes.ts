@@ -2,6 +2,7 @@
  * `slct run cancel`, `terminate`, `resume` and `retry`: for runs that are named, that come in the input, or that pass a filter.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
+import { present } from "../../../protocol/frozen/present.js";
 import { pageMax } from "../../../protocol/paths.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import type { RetryRunOptions } from "../../../sdk/client/retries.js";
@@ -66,21 +67,15 @@ export function addChange(parent: Command, action: Action, { isTerse = false } =
         throw new UsageError("--force needs the IDs as arguments, because each run has its own risk");
       if (ids.length === 0) return changeAll(shell, action, options, detailsOf(shell, options));
       if (hasFilter(options)) throw new UsageError("give IDs or a filter, not both");
-      const change = options.dryRun ? previewOne : isTerse ? changeTersely : changeOne;
+      const perform = isTerse ? changeTersely : changeOne;
+      const change = options.dryRun ? previewOne : perform;
       return eachOf(shell, ids, (id) => change(shell, action, id, options));
     }),
   );
 }
 
 function detailsOf({ signal }: Shell, { reason, from, now, dropSignals, force }: Options): RetryRunOptions {
-  return {
-    signal,
-    ...(reason !== undefined && { reason }),
-    ...(from !== undefined && { from }),
-    ...(now && { now }),
-    ...(dropSignals && { dropSignals }),
-    ...(force && { force }),
-  };
+  return present({ signal, reason, from, now, dropSignals, force });
 }
 
 /** @returns false if the run has the wrong status for the action */

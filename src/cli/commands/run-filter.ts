@@ -2,6 +2,7 @@
  * What the commands share that change many runs: the options of a filter, the question before it is applied, and the report.
  */
 import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
+import { present } from "../../../protocol/frozen/present.js";
 import { countText } from "../../../runs/views/phrase.js";
 import { statusFilters, type RunStatusFilter } from "../../../protocol/runs.js";
 import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
@@ -70,13 +71,13 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
   const { client, invocation, out } = shell;
   const { type, prefix, status, codeVersion, label: labels, dryRun = false, yes } = options;
   const { onEffect, afterRefusals, ...given } = change;
-  const filter = {
-    ...(type && { type }),
-    ...(prefix && { prefix }),
-    ...(status && { status }),
-    ...(codeVersion && { codeVersion }),
-    ...(labels && { labels }),
-  };
+  const filter = present({
+    type: type || undefined,
+    prefix: prefix || undefined,
+    status,
+    codeVersion: codeVersion || undefined,
+    labels,
+  });
   // A page of changes can take longer than other requests.
   const details = { ...given, ...(await shell.patient()) };
   const { done } = verbs[verb];

@@ -2,6 +2,7 @@
  * `slct run settle`, `reset` and `fork`: repairs at one step of one run.
  */
 import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
+import { present } from "../../../protocol/frozen/present.js";
 import type { RetryOut } from "../../../protocol/runs.js";
 import type { Settlement, SettleOptions } from "../../../sdk/client/repairs.js";
 import { randomHex } from "../../../sdk/client/request.js";
@@ -71,7 +72,7 @@ export function addFork(run: Command): void {
     .action(
       act(async ({ client, out, signal }, original, flags) => {
         const { from, id = crypto.randomUUID(), codeVersion: version, force } = flags;
-        const options = { id, signal, ...(from && { from }), ...(version && { version }), ...(force && { force }) };
+        const options = present({ id, signal, from: from || undefined, version: version || undefined, force });
         if (flags.dryRun) {
           const plan = await client.previewFork(original, options);
           return out.format === "table" ? out.write(forkText(plan, { id: original, from })) : out.done(plan, plan.ID);

@@ -1,5 +1,5 @@
 /**
- * `slct run tell` and `slct run ask`: a signal to one run or to many, and a request with its answer.
+ * `slct run tell` and `slct run ask`: a signal to one run or to many, and a request with its reply.
  */
 import type { Command } from "@commander-js/extra-typings";
 import { SlctError, type Json } from "../../../sdk/client.js";
@@ -67,8 +67,8 @@ async function tellAll(shell: Shell, [name, written, extra]: Words, options: Tel
 export function addAsk(run: Command): void {
   run
     .command("ask <id> <request> [value]")
-    .description("send a request to a run, and print its answer. The exit code is 1 if the workflow refuses it")
-    .option("--wait <time>", "how long the run has to take the request and to answer (default: 10s)", time)
+    .description("send a request to a run, and print its reply. The exit code is 1 if the workflow refuses it")
+    .option("--wait <time>", "how long the run has to take the request and to reply (default: 10s)", time)
     .addOption(fileOption())
     .option("--text", "the value is text, not JSON")
     .addOption(bytesOption())

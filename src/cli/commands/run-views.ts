@@ -114,11 +114,12 @@ async function readRun({ client, out, signal, suggest }: Shell, id: string, opti
   const { children, full, all, last = isTable && !all ? rowsMax : Infinity } = options;
   const run = await client.getRun(id, { signal });
   if (out.format === "name") return `${out.plain(id)}\n`;
+  const foldedMax = isTable ? childrenMax.folded : 0;
   const tree = await readTree(client, run, {
     last,
     signal,
     values: full || !isTable ? "full" : "cut",
-    childrenMax: children ? childrenMax.unfolded : isTable ? childrenMax.folded : 0,
+    childrenMax: children ? childrenMax.unfolded : foldedMax,
   });
   if (isTable) return runText(run, tree, { nowMs: Date.now(), columns: out.columns, last, full, children }, suggest);
   const Children = children && [...tree.children.values()].map((child) => endOf(child, last));

@@ -70,7 +70,7 @@ async function readAll(shell: Shell): Promise<ScheduleView[]> {
   return all;
 }
 
-/** It needs no worker, so a wrong name fails at once. @throws SlctError `not_found` */
+/** Reads a schedule. That needs no worker, so a wrong name fails at once. @throws SlctError `not_found` */
 async function find(shell: Shell, name: string): Promise<ScheduleView> {
   const all = await readAll(shell);
   const found = all.find((one) => one.name === name);

@@ -16,6 +16,9 @@ import { timeText } from "../text.js";
 import { readFacts } from "../why/facts.js";
 import { incomplete, partyText, whyText } from "../why/text.js";
 
+/** The API has released names for these changes, which are not the words of the manual. */
+const changeTexts: Readonly<Record<string, string>> = { handed_out: "delivered", put_back: "committed" };
+
 const watchable = <Usage extends string>(program: Command, usage: Usage, text: string) =>
   program.command(usage).description(text).option("-w, --watch", "keep running, and show changes");
 const listing = (program: Command, name: "findings" | "timers", text: string) =>
@@ -89,7 +92,7 @@ const changes: View<out.ChangeOut> = {
   nameOf: ({ Kind }) => Kind,
   columns: {
     AT: ({ At }) => timeText(At),
-    CHANGE: ({ Kind }) => Kind.replace("_", " "),
+    CHANGE: ({ Kind }) => changeTexts[Kind] ?? Kind.replace("_", " "),
     CHAN: ({ Chan = "" }) => Chan,
     WITH: ({ Other, Worker, Reason }) => (Other ? partyText(Other) : (Worker ?? Reason ?? "")),
   },

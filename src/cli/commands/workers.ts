@@ -63,7 +63,10 @@ function rowsOf(worker: WorkerOut): Row[] {
 
 const workerColumns: Columns<Row> = {
   WORKER: ({ worker }) => worker?.Name ?? "",
-  STATUS: ({ worker }) => (worker ? (worker.Active ? "active" : "gone") : ""),
+  STATUS: ({ worker }) => {
+    if (!worker) return "";
+    return worker.Active ? "active" : "gone";
+  },
   "LAST POLL": ({ worker }) => (worker ? `${since(worker.LastPollAt)} ago` : ""),
   RUNS: ({ worker }) => `${worker?.Leases ?? ""}`,
   TYPE: ({ type }) => type?.Type ?? "",

@@ -15,7 +15,7 @@ export interface ClusterMember {
   /** Default: the loopback address. */
   readonly host?: string;
   readonly apiPort: number;
-  /** Of the API, for a node that gets a certificate. */
+  /** The scheme of the API's address. It is set for a node that gets a certificate. */
   readonly scheme?: "https";
   readonly peerPort: number;
   /** Set if the node was added later. It then learns the members from the other nodes. */

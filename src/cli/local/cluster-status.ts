@@ -13,7 +13,7 @@ export async function isReady(api: string): Promise<boolean> {
   return health?.status === 200 && health.ready === "true";
 }
 
-/** All members, as the node at `api` reports them; undefined if it does not answer. */
+/** All members, as the node at `api` reports them; undefined if it does not respond. */
 export async function readCluster(api: string): Promise<readonly NodeOut[] | undefined> {
   const response = await get(`${api}/cluster`);
   if (response?.status !== 200) return undefined;

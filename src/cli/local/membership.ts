@@ -38,7 +38,7 @@ function others(cluster: ClusterFile, id: string): string[] {
 
 /** Sends the request to one node after the other until it succeeds or is refused. These requests are idempotent. */
 async function ask(apis: readonly string[], method: string, path: string, body?: object): Promise<void> {
-  let last = "no node answers";
+  let last = "no node responds";
   const done = await poll(async () => {
     for (const api of apis) {
       const response = await request(`${api}${path}`, method, body);

@@ -18,7 +18,7 @@ export interface NodeProcess {
   readonly logFile: string;
   /** Resolves with a text that has the exit code or signal. */
   readonly ended: Promise<string>;
-  /** Sends a message over the IPC channel. Resolves when the node has answered or ended. */
+  /** Sends a message over the IPC channel. Resolves when the node has responded or ended. */
   ask(message: object): Promise<void>;
   /** SIGKILL. */
   kill(): void;

@@ -27,7 +27,7 @@ export interface Setting {
   /** The run that the record belongs to. */
   readonly id: string;
   readonly nowMs: number;
-  /** How long the record's child has waited for workers, and why it does not go on. */
+  /** How long the record's child has waited for workers, and why it does not continue. */
   readonly child?: { readonly queuedMs: number; readonly problem: string | undefined } | undefined;
 }
 
@@ -116,19 +116,62 @@ function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
 
 function statusOf({ Kind, Status, Child, Cases = [] }: RecordOut): string {
   if (Status !== "completed") return Status;
-  if (Kind === "answer") return Child === undefined ? "sent" : "received";
-  if (Kind === "message" || Kind === "request") return Child === undefined ? "received" : "sent";
-  if (Kind === "cancel" || Kind === "undo" || Kind === "retry" || Kind === "repair") return "";
-  return Kind === "select" && Cases.length > 1 ? "won" : "done";
+  switch (Kind) {
+    case "answer":
+      return Child === undefined ? "sent" : "received";
+    case "message":
+    case "request":
+      return Child === undefined ? "received" : "sent";
+    case "cancel":
+    case "undo":
+    case "retry":
+    case "repair":
+      return "";
+    case "select":
+      return Cases.length > 1 ? "won" : "done";
+    case "start":
+    case "step":
+    case "sleep":
+    case "call":
+    case "spawn":
+    case "map":
+    case "loop":
+    case "close":
+    case "end":
+      return "done";
+  }
+}
+
+/** Whether the record marks a moment, and so has no duration. */
+function isInstant({ Kind, StartedAt, EndedAt }: RecordOut): boolean {
+  switch (Kind) {
+    case "spawn":
+    case "close":
+    case "cancel":
+    case "undo":
+    case "retry":
+    case "repair":
+      return true;
+    case "start":
+      return StartedAt === EndedAt;
+    case "step":
+    case "sleep":
+    case "select":
+    case "call":
+    case "message":
+    case "request":
+    case "answer":
+    case "map":
+    case "loop":
+    case "end":
+      return false;
+  }
 }
 
 function durationOf(record: RecordOut, { nowMs }: Setting): string {
-  const { Kind, StartedAt, EndedAt } = record;
-  const isInstant =
-    ["spawn", "close", "cancel", "undo", "retry", "repair"].includes(Kind) ||
-    (Kind === "start" && StartedAt === EndedAt);
+  const { StartedAt, EndedAt } = record;
   const endMs = EndedAt ?? (isOpen(record) ? nowMs : undefined);
-  if (isInstant || StartedAt === undefined || endMs === undefined) return "";
+  if (isInstant(record) || StartedAt === undefined || endMs === undefined) return "";
   // Whole seconds, so that a watched run is printed once a second at most.
   return EndedAt === undefined ? ageText(endMs - StartedAt) : spanText(endMs - StartedAt);
 }
@@ -211,7 +254,7 @@ function attemptText(attempt: AttemptOut): string {
   return `attempt ${Attempt} failed${after}${onWorker(attempt)}: `;
 }
 
-/** Without the random part that a worker adds to its name. */
+/** The name of the worker, without the random part that the worker has added to it. */
 function workerOf({ Worker }: Pick<RecordOut, "Worker">): string | undefined {
   return Worker?.replace(/#[0-9a-f]{8}$/, "");
 }

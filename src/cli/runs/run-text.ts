@@ -1,5 +1,5 @@
 /**
- * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
+ * The output of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not continue.
  */
 import { problemPhrase } from "../../../runs/views/explanation.js";
 import { countText } from "../../../runs/views/phrase.js";

@@ -65,7 +65,7 @@ function rowsOf(timeline: Timeline, walk: { tree: Tree; layout: Layout; shown: S
   return Complete ? rows : [gap, ...rows];
 }
 
-/** Notes follow the cells as long as they fit, and go on below. */
+/** Notes follow the cells as long as they fit, and continue on the lines below. */
 function linesOf(row: Row, { start, below }: { start: string; below: string }, { columns, full }: Layout): string[] {
   const lines: string[] = [];
   let line = start;
@@ -73,9 +73,11 @@ function linesOf(row: Row, { start, below }: { start: string; below: string }, {
   for (const note of row.notes.map(visible)) {
     if (stringWidth(line + separator + note) > columns) {
       lines.push(line);
-      [line, separator] = [below, ""];
+      line = below;
+      separator = "";
     }
-    [line, separator] = [line + separator + note, "; "];
+    line += separator + note;
+    separator = "; ";
   }
   const left = columns - stringWidth(line) - 2;
   const value = row.value === undefined ? undefined : `→ ${row.value}`;

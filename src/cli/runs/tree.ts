@@ -13,7 +13,7 @@ export interface Timeline extends Pick<TimelineOut, "ID" | "Records" | "Totals" 
 }
 
 export interface Branch extends Timeline {
-  /** Of a child: only if it has not ended. */
+  /** The summary of the child. It is only read while the child has not ended. */
   readonly run?: RunSummaryOut;
 }
 

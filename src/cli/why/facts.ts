@@ -1,5 +1,5 @@
 /**
- * Reads what `slct run why` tells: the node's answer, and what the run, its type and its channels add to it.
+ * Reads what `slct run why` tells: the node's response, and what the run, its type and its channels add to it.
  *
  * Only the first is needed. The rest is left out if the token, a codec or an older node hides it.
  */
@@ -18,9 +18,9 @@ export interface Facts extends Surroundings {
   readonly run?: RunOut | undefined;
   /** The beginning of each queue in which the state is not alone, by channel. */
   readonly queues?: ReadonlyMap<string, WaitersOut["Waiters"]>;
-  /** Of a run that waits for a message: its inboxes that have unread ones. */
+  /** If the run waits for a signal, these are its inboxes that have unread signals. */
   readonly unread?: readonly ChannelOut[];
-  /** Of an agent: the tool calls that wait for their approval, by the channel of their inbox. */
+  /** If the run is an agent, these tool calls wait for their approval. The key is the channel of their inbox. */
   readonly asked?: ReadonlyMap<string, NonNullable<ReturnType<typeof askedCall>>>;
 }
 

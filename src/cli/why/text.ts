@@ -96,7 +96,7 @@ function waitLines(wait: WaitOut, { why, queues, asked, names }: Facts): Line[] 
     const call = asked?.get(Chan ?? "");
     const question = call && [
       `  It asks to run the tool ${call.tool} with ${call.input}`,
-      "  Answer with true or false.",
+      "  Reply with true or false.",
     ];
     const { Status } = wait.Partners.find(({ Because }) => Because === "process") ?? {};
     const head = `Waits for ${awaited}${Status ? ` (${Status})` : ""} for ${since(Since)}`;
@@ -125,7 +125,7 @@ function queueLine({ Op, Chan, Of = 0 }: WaitOut, id: string, queues: Facts["que
   return names.length > 0 && `  in line: ${names.join(", ")}${more}`;
 }
 
-/** Who could end a wait for a signal, a promise or a result. */
+/** The lines that name the senders which could end a wait for a signal, a promise or a result. */
 function senderLines({ Op, Chan, Partners, Routine }: WaitOut, { ID, KnownSince }: WhyOut): Line[] {
   if (Routine || Op === "send" || Partners.some(({ Because }) => Because === "process")) return [];
   if (resultOwner(Chan) !== undefined) return ["  there is no such run, or the token may not read it"];

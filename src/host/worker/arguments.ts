@@ -9,7 +9,7 @@ import type { Instance } from "../../../sdk/workflow/instance.js";
 import { SlctError } from "../../../sdk/values/errors.js";
 
 export interface Call {
-  /** Its name and its label in the journal. */
+  /** The name that the operation has in the journal. `is` is its label there. */
   readonly op: string;
   readonly is: string;
   /** The hash of its arguments. */
@@ -46,7 +46,7 @@ export class Arguments {
     if (owner && run.worker.clockMs - owner.foundMs < differenceMsMax && !this.#hasRepetitions(call.is))
       return this.#pause(call, owner.op);
     if (stored === undefined) return;
-    // A value that several calls get is that of the process or of the moment, such as the name of the worker.
+    // A value that several calls get is that of the worker process or of the moment, such as the name of the worker.
     if (this.#asked.has(key)) this.#repeats.set(call.is, true);
     this.#asked.add(key);
     this.#displaced.set(keyOf(call.is, stored), { op: call.op, foundMs: run.worker.clockMs });

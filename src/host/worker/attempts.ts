@@ -43,7 +43,7 @@ export function restoreIn(attempt: string): string | undefined {
 
 export interface Order {
   readonly run: Run;
-  /** Of the execution. */
+  /** The number of the execution that has asked for the step. */
   readonly number: number;
   /** The names that the worker and the journal have for the step. */
   readonly op: string;

@@ -30,7 +30,7 @@ export interface Operation {
   readonly place?: string | undefined;
   /** What a `Result` case selects. */
   result?: Awaiting<unknown>;
-  /** In its place: why the child was not started. */
+  /** Why the child was not started. It is set instead of `result`. */
   refusal?: Error;
   /** The child that its interruption cancels. */
   child?: string | undefined;
@@ -45,7 +45,7 @@ export class Branches {
   readonly main: Branch;
   readonly #byName = new Map<string, Branch>();
   readonly #onWeight: (change: number) => void;
-  /** It is freed by the next commit. */
+  /** The weight of values that are only held until the next commit. */
   #passingWeight = 0;
 
   constructor(main: Scope, onWeight: (change: number) => void) {
@@ -60,7 +60,7 @@ export class Branches {
     return branch;
   }
 
-  /** Its iteration has ended. */
+  /** Forgets a branch whose iteration has ended. */
   remove(branch: Branch): void {
     branch.parent?.children?.delete(branch);
     const all = [branch];

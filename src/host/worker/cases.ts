@@ -34,7 +34,7 @@ export function caseOf(
 }
 
 function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<unknown> {
-  // As for a declared signal, a refused value is not kept.
+  // A refused value is not kept, as with a declared signal.
   if (wire.Inbox !== undefined) return screening(p.inbox(wire.Inbox));
   if (wire.Request !== undefined) return p.request(wire.Request);
   if (wire.Recv !== undefined) return recv(wire.Recv);

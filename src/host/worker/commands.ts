@@ -242,7 +242,7 @@ export class Commands {
     return Object.assign(answerOf(wire, selected), { Error, Returned: Returned || undefined });
   }
 
-  /** It has no answer, so the select of its result gets its error. */
+  /** Starts a child. This command gets no answer, so the select for the child's result gets its error. */
   #call(command: Of<"call" | "spawn"> & Placed, branch: Branch): void {
     const { ref, options } = startOf(command, this.#instance);
     const operation: Operation = {};

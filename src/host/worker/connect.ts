@@ -6,7 +6,7 @@ import type { Clock } from "../../../sdk/client/clock.js";
 import { workerHeader } from "../../../sdk/client/request.js";
 
 export interface Caller {
-  /** Its header `Slct-Worker`, decoded. */
+  /** The name of the worker, decoded from its header `Slct-Worker`. */
   readonly worker: string;
   readonly token: string | undefined;
 }

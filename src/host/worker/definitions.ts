@@ -40,11 +40,17 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
   const { Name, Version, Timeout, Priority, Keep, Labels, Migrate, Concurrency, Rate } = declared;
   const options = {
     version: Version,
-    ...present({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
-    ...present({ idempotencyKeys: declared.IdempotencyKeys }),
-    ...(declared.RequireCodec && { requireCodec: true }),
-    ...(Concurrency && { concurrency: [Concurrency].flat().map(limitOf) }),
-    ...(Rate && { rate: [Rate].flat().map(limitOf) }),
+    ...present({
+      timeout: Timeout,
+      priority: Priority,
+      keep: Keep,
+      labels: Labels as never,
+      migrate: Migrate,
+      idempotencyKeys: declared.IdempotencyKeys,
+      requireCodec: declared.RequireCodec || undefined,
+      concurrency: Concurrency ? [Concurrency].flat().map(limitOf) : undefined,
+      rate: Rate ? [Rate].flat().map(limitOf) : undefined,
+    }),
   };
   const run = (p: unknown, input: never) => new Execution(p as OwnContext, input, surroundings).result;
   return Object.assign(workflow(Name, options, run), { isHosted: true as const, readBytesMax: 0 });

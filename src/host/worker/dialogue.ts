@@ -26,7 +26,7 @@ export interface Numbers {
 const ahead = { turnsMax: 1000, turnsMin: 8, lengthMax: 1024 * 1024 } as const;
 
 export class Dialogue {
-  /** Of the execution in the worker. */
+  /** The number by which the worker knows this execution. */
   number: number;
   readonly #link: Link;
   readonly #numbers: Numbers;
@@ -65,7 +65,9 @@ export class Dialogue {
   async #beginAgain(): Promise<void> {
     const { situation, turns } = this.#history as { situation: Situation; turns: Turn[] };
     this.forget();
-    [this.number, this.#answered, this.#mayGuess] = [this.#numbers.take(), [], false];
+    this.number = this.#numbers.take();
+    this.#answered = [];
+    this.#mayGuess = false;
     for (let at = 0; at < turns.length;) {
       const some = this.#fitting(turns[at] as Turn, turns.slice(at + 1, at + this.#window));
       at += (await this.#ask(some, situation)).length;

@@ -1,6 +1,7 @@
 /**
  * Errors between the SDK and the messages of a session.
  */
+import { present } from "../../../protocol/frozen/present.js";
 import { bugReason } from "../../../runs/format/pauses.js";
 import type { WrittenError } from "../../../runs/format/run.js";
 import { shortened } from "../../../runs/format/shorten.js";
@@ -21,9 +22,7 @@ export function writtenErrorOf(error: WireError, causesLeft = causesMax): Writte
   const { Message, Code, Details, Class, Frames, Cause, MaybeDone } = error;
   return withBoundedTrace({
     message: shortened(Message, messageLengthMax),
-    ...(Code !== undefined && { code: Code }),
-    ...(Details != null && { details: Details }),
-    ...(MaybeDone && { maybeDone: true }),
+    ...present({ code: Code, details: Details ?? undefined, maybeDone: MaybeDone || undefined }),
     ...traceIn({ class: Class, frames: Frames }),
     ...(Cause && causesLeft > 0 && { cause: writtenErrorOf(Cause, causesLeft - 1) }),
   });

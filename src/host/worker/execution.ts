@@ -36,7 +36,7 @@ const messageWeight = 150;
 
 export class Execution implements RemoteCode {
   mayStay = true;
-  /** Of its run. */
+  /** The ID of the run that it executes. */
   readonly id: string;
   /** Settles as the function in the worker does. */
   readonly result: Promise<unknown>;
@@ -45,7 +45,7 @@ export class Execution implements RemoteCode {
   readonly #branches: Branches;
   readonly #dialogue: Dialogue;
   readonly #commands: Commands;
-  /** Of the current turn, as JSON. */
+  /** The events of the current turn, as JSON. */
   #events: string[] = [];
   #weight = 0;
   /** The weight of its journal that the replay has not counted yet. */
@@ -119,7 +119,10 @@ export class Execution implements RemoteCode {
     this.#surroundings.onWeight(change);
   }
 
-  /** So much of the journal no longer counts in advance. */
+  /**
+   * The whole journal is counted before the replay. This takes off a part that the replay has reached, so that it is
+   * not counted twice.
+   */
   #discount(weight: number): void {
     const counted = Math.min(weight, this.#unreplayed);
     this.#unreplayed -= counted;

@@ -99,7 +99,7 @@ export class Host {
     this.#sessions.get(id)?.end(end);
   }
 
-  /** For a test that runs them in a cluster of its own. @throws SlctError `not_found` */
+  /** The workflows of a session, for a test that runs them in its own cluster. @throws SlctError `not_found` */
   definitionsOf(id: string, token: string | undefined): readonly AnyProcess[] {
     return this.#sessionOf(id, token).definitions;
   }
@@ -117,7 +117,7 @@ export class Host {
         session.end({ code: "exists", reason: "A worker with the same name has opened a new session." });
   }
 
-  /** Not within a turn, whose execution may be the one to drop. */
+  /** Weighs the executions after the current turn, because the execution of that turn may be the one to drop. */
   #weighSoon(): void {
     if (this.#isWeighing) return;
     this.#isWeighing = true;

@@ -94,7 +94,7 @@ export class Link {
   take(message: Reply): void {
     const question = this.#questions.get(message.N);
     const kind = message.Is === "refused" ? message.kind : message.Is;
-    // A thread of a step may still report when its end is on the way.
+    // A step can still report progress from another worker thread while its end is on the way.
     const mayBeLate = (kind === "heartbeat" || kind === "publish") && message.N <= this.#count;
     if (question === undefined && !mayBeLate) throw wrong(`question ${message.N} is not open`);
     if (question?.take(message)) this.#questions.delete(message.N);
@@ -156,7 +156,8 @@ export class Link {
 
   #end(): void {
     if (this.#phase !== "writing") return;
-    [this.#phase, this.#unsent] = ["new", []];
+    this.#phase = "new";
+    this.#unsent = [];
     this.#outlet.end();
   }
 }

@@ -111,7 +111,7 @@ export interface Outcome {
 
 export type Command = { readonly Place?: string; readonly Value?: Json } & (NewOperation | OtherCommand);
 
-/** These use the next number of their branch. */
+/** A command that begins an operation, and so uses the next number of its branch. */
 export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
   | {
       readonly Do: "step";
@@ -219,7 +219,7 @@ export interface RunStart {
   readonly Headers: ProcessHeaders;
   readonly Seed: string;
   readonly Older: readonly { readonly Version: string; readonly In: string }[];
-  /** Of a fork whose key has no time: the time for which a schedule has started its original. */
+  /** The time for which a schedule has started the original of this fork. It is set if the fork's key has no time. */
   readonly ScheduledAt?: number;
   /** This is a replay, but nothing shows that the code has accepted the input. */
   readonly Unaccepted?: true;

@@ -12,7 +12,10 @@ export const protocolVersion = 1;
 const declaredMax = 500;
 const concurrencyMax = 10_000;
 const leaseMs = { minimum: 1000, maximum: 3_600_000 };
-/** As in the rest of the API. Code that copies or checks a value uses the stack for each level. */
+/**
+ * The deepest nesting of a value, as in the rest of the API. Code that copies or checks a value uses the stack for each
+ * level.
+ */
 export const levelsMax = 64;
 
 export const name = { type: "string", minLength: 1, maxLength: 1024 };

@@ -1,5 +1,5 @@
 /**
- * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the pulses.
+ * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the heartbeats.
  */
 import { present } from "../../../protocol/frozen/present.js";
 import { restoreOf } from "../../../sdk/client/access.js";
@@ -34,7 +34,7 @@ export interface ServingOptions extends Connection {
   readonly onEnd: (refusal?: SlctError) => void;
 }
 
-/** For each request before the first line. The worker tries another host after 5 s. */
+/** The time limit of each request before the session's first line. The worker tries another host after 5 s. */
 const openingMsMax = 4000;
 /** After this time, the requests that the last host had left waiting have brought their runs. */
 const straysAfterMs = 1500;
@@ -106,7 +106,7 @@ export class Serving {
     this.#parts.runtime.evict(id);
   }
 
-  /** Never rejects. A run that cannot be taken now is handed out when its lease is over. */
+  /** Never rejects. A run that cannot be taken now is delivered when its lease is over. */
   async #take(leases: readonly Lease[]): Promise<void> {
     const { client, worker, hello, signal } = this.#options;
     const options = { worker, signal, leaseMs: this.#leaseMs, timeoutMs: openingMsMax };

@@ -26,13 +26,13 @@ export interface SessionOptions {
   readonly id: string;
   readonly caller: Caller;
   readonly hello: Hello;
-  /** Of the body with `hello`. */
+  /** The memory that the body with `hello` counts for. */
   readonly helloWeight: number;
   readonly outlet: Outlet;
   readonly bodyBytesMax: number;
   readonly silenceMs: number;
   readonly runWeightMax: number;
-  /** It holds more than before. */
+  /** Is called when the session holds more memory than before. */
   readonly onGrowth: () => void;
   readonly onEnd: (end: End) => void;
 }

@@ -17,7 +17,10 @@ export type Lease = LeasesOut["Leases"][number];
 /** No poll gets a run for this time between its two locks. */
 const betweenLocksMs = 5000;
 
-/** It needs the right to write these names, so it also shows whether the worker may serve them. */
+/**
+ * Lists the leases of the worker. That needs the right to write these names, so it also shows whether the worker may
+ * serve them.
+ */
 export async function leasesOf(
   client: Client,
   { worker, names }: { readonly worker: string; readonly names: readonly string[] },

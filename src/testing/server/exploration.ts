@@ -30,7 +30,7 @@ export class Exploration {
   readonly first: Promise<Progress>;
   isOver = false;
   readonly #stage: Stage;
-  /** Of the current play. A dead worker does not close its own. */
+  /** The instances of the current test execution. A dead worker does not close its own, so they are closed here. */
   readonly #instances = new Set<Instance>();
   readonly #playOf = new WeakMap<object, number>();
   #tell: (progress: Progress) => void = () => undefined;
@@ -81,7 +81,7 @@ export class Exploration {
   async #play(cluster: TestCluster): Promise<void> {
     const { host, gateway } = this.#stage;
     const Play = ++this.#plays;
-    // The steps of a dead worker go on in the program, and must not reach into the next play.
+    // The steps of a dead worker continue in the program, and must not reach into the next test execution.
     cluster.guests.add({
       get running() {
         return host.openQuestions;

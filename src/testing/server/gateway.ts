@@ -12,7 +12,7 @@ import type { TestCluster } from "../test-cluster.js";
 import { Pollers } from "./pollers.js";
 import { Timekeeper } from "./timekeeper.js";
 
-/** They describe one connection, or the page guard has checked them. */
+/** These headers are not passed on, because they describe one connection, or the page guard has checked them. */
 const ownHeaders: ReadonlySet<string> = new Set(
   "connection keep-alive transfer-encoding content-length expect host origin".split(" "),
 );

@@ -16,7 +16,7 @@ export class Pollers {
     this.#busy.get(worker)?.delete(path);
   }
 
-  /** A poll is answered. The worker's next one may bring more. */
+  /** A poll has got its response. The worker's next one may bring more. */
   got(worker: string, path: string, tasks: readonly Pick<TaskOut, "Lock">[]): void {
     this.#busy.set(worker, new Set([...(this.#busy.get(worker) ?? []), path, ...tasks.map(({ Lock }) => Lock)]));
   }

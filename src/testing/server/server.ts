@@ -20,7 +20,7 @@ import { readBody, type Bodies } from "./bodies.js";
 import { Exploration } from "./exploration.js";
 import { Gateway } from "./gateway.js";
 
-/** A debugger can stop all threads of a worker. */
+/** A debugger can stop a worker together with its heartbeats. */
 const silenceMs = 86_400_000;
 const hostLimits = { sessionsMax: 1000, heldBytesMax: 2 ** 28, bodyBytesMax: defaultLimits.bodyBytesMax, silenceMs };
 const logger = pino({ level: "error" }, process.stderr);
@@ -52,7 +52,7 @@ export class TestServer {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Also ends the clusters that were made through this one. */
+  /** Closes this cluster, and all clusters that were made through it. */
   async close(): Promise<void> {
     this.#exploration?.abandon();
     for (const worker of this.#sessions.keys()) this.#kill(worker);

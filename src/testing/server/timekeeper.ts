@@ -47,7 +47,8 @@ export class Timekeeper {
         return true;
       }
       await cluster.advance(Math.max(0, endMs - time.now()));
-      [isLimited, endMs] = [false, endMs + unlimited.ms];
+      isLimited = false;
+      endMs += unlimited.ms;
       return true;
     };
     while (await this.#inTurn(move));

@@ -1,6 +1,6 @@
 /**
  * Runs the behaviour suites of the protocol on three real nodes. Each request goes to the next node, so followers must
- * answer like the leader, and each node must know what the others have acknowledged.
+ * respond like the leader, and each node must know what the others have acknowledged.
  */
 import { afterAll, beforeAll } from "vitest";
 import { aimAt } from "../../api/behaviour/client.js";

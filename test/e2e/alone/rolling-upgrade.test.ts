@@ -96,7 +96,7 @@ describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () =>
       if (!(isCheckpoint || isSignal) || !response.ok || seen.has(body)) return response;
       seen.add(body);
       if (isCheckpoint) for (const late of checkpoints.splice(0, 1, send)) lateStatuses.add((await late()).status);
-      throw new TypeError("the answer is lost");
+      throw new TypeError("the response is lost");
     };
     const client = createClient({ endpoints: site.endpoints, fetch: faulty });
     const steps: number[] = [];

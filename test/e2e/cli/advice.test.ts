@@ -34,9 +34,9 @@ const untilWhy = (id: string, isSo: (why: WhyOut) => unknown) =>
 
 /** Deploys a workflow, and starts its run `NAME/1`. */
 async function begin(name: string, code: (p: ProcessContext) => PromiseLike<unknown>) {
-  const workflow = workflow(name, { version: 1 }, async (p) => code(p));
-  const running = deploy({ workflows: [workflow] });
-  await client().start(workflow, null, { id: "1" });
+  const definition = workflow(name, { version: 1 }, async (p) => code(p));
+  const running = deploy({ workflows: [definition] });
+  await client().start(definition, null, { id: "1" });
   return running;
 }
 
@@ -115,7 +115,7 @@ describe.concurrent("a run with a problem", () => {
     await until("trip/1", ({ Status, Problem }) => Status === "failed" && Problem === undefined);
   });
 
-  test("out of attempts: resume hands it out again", async () => {
+  test("out of attempts: resume delivers it again", async () => {
     await client().start("crash", null, { id: "1" });
     await waitFor("the pause", async () => {
       await client().poll({ prefix: "crash/", lease: "1s" });
@@ -141,7 +141,7 @@ describe.concurrent("a run that waits gets the value", () => {
   });
 
   test("in the namespace that the command was given", async () => {
-    const claim = workflow("claim", { version: 1 }, async (p) => p.inbox("approve"));
+    const claim = workflow("claim", { version: 1 }, async (p: ProcessContext) => p.inbox("approve"));
     const shop = createClient({ endpoints: api(), namespace: "shop" });
     deploy({ workflows: [claim], namespace: "shop" });
     await shop.start(claim, null, { id: "1" });
@@ -173,7 +173,9 @@ describe.concurrent("a run that waits for something else", () => {
 
   test("a limit: set lets the run start, also with a key and in a namespace", async () => {
     const concurrency = { limit: 1, key: (tenant: string) => tenant };
-    const job = workflow<string, unknown>("job", { version: 1, concurrency }, async (p) => p.inbox("go"));
+    const job = workflow<string, unknown>("job", { version: 1, concurrency }, async (p: ProcessContext) =>
+      p.inbox("go"),
+    );
     const hasStarted = ({ Now }: RunOut) => Now.some(({ Kind }) => Kind === "message");
     const mill = createClient({ endpoints: api(), namespace: "mill" });
     deploy({ workflows: [job], namespace: "mill" });
@@ -211,7 +213,7 @@ describe.concurrent("a run that waits for something else", () => {
     expect(await printed(limit("ls"))).toMatch(/\ndb concurrency takes 0 ?\n/);
   });
 
-  test("a circle of objects: cancel ends it", async () => {
+  test("a deadlock of objects: cancel ends it", async () => {
     const readOf = (key: string): ProcessRef<null, number> => account.of(key).read;
     const handlers = {
       read: () => 0,
@@ -229,7 +231,7 @@ describe.concurrent("a run that waits for something else", () => {
     expect(await client().result(other)).toBe(0);
   });
 
-  test("a circle of channels: send ends it", async () => {
+  test("a deadlock of channels: send ends it", async () => {
     await begin("ping", (p) => p.recv("pong/1/ball"));
     await begin("pong", (p) => p.recv("ping/1/ball"));
     await untilWhy("ping/1", ({ Circle: Deadlock }) => Deadlock);
@@ -258,7 +260,7 @@ test.concurrent("a plain state that is paused, pending, running and done", async
   }
   watching.child.kill();
   expect((await watching).out).toMatch(/^task: pending/);
-  expect(await follow("task")).toContain("handed out");
+  expect(await follow("task")).toContain("delivered");
   await client().putState("task", { Lock: Lock ?? "", Data: "finished" });
   expect(await follow("task")).toContain('data: "finished"');
 });

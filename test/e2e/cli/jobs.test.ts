@@ -1,8 +1,8 @@
 /**
- * The questions of docs/sdk/debugging.md, each answered by the command.
+ * The questions of docs/sdk/debugging.md, each with the command that helps.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { has, isWaiting, printed, useStage } from "./stage.js";
 
 const { client, deploy, slct, until } = useStage();
@@ -61,7 +61,7 @@ test.concurrent("is a worker missing?", async () => {
 
 test.concurrent("which change broke the replay?", async () => {
   const ship = (step: string) =>
-    workflow("ship", { version: 1 }, async (p) => {
+    workflow("ship", { version: 1 }, async (p: ProcessContext) => {
       await p.step(step, () => 1);
       await p.inbox("picked-up");
     });
@@ -112,7 +112,10 @@ test.concurrent("what would a retry repeat?", async () => {
 });
 
 test.concurrent("did my message arrive?", async () => {
-  const claim = workflow("claim", { version: 1 }, async (p) => [await p.inbox("approve"), await p.inbox("pay")]);
+  const claim = workflow("claim", { version: 1 }, async (p: ProcessContext) => [
+    await p.inbox("approve"),
+    await p.inbox("pay"),
+  ]);
   const boss = workflow("boss", { version: 1 }, (p) => p.tell("claim/1", "approve", true));
   deploy({ workflows: [claim, boss] });
   await client().start(claim, null, { id: "1" });
@@ -138,7 +141,7 @@ Waits to receive from jobs for T, number 2 of 3 in line
 });
 
 test.concurrent("why did this case win?", async () => {
-  const order = workflow("order", { version: 1 }, async (p) => {
+  const order = workflow("order", { version: 1 }, async (p: ProcessContext) => {
     await p.select({ paid: p.recv("paid"), cancelled: p.recv("withdrawn"), late: p.after("1 day") });
     await p.select({ rated: p.inbox("rate"), late: p.after("1ms") });
   });

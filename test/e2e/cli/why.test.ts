@@ -52,7 +52,7 @@ test("a sleeping process and an idle object are no findings", async () => {
   expect(await outputOf("timers", "--prefix", "nap/", "-o", "name")).toBe("nap/1\n");
 });
 
-test("a circle of a promise and a result", async () => {
+test("a deadlock of a promise and a result", async () => {
   await client.start(parent, null, { id: "1" });
   await until("parent/1", ({ Circle: Deadlock }) => Deadlock);
   expect(await outputOf("why", "parent/1")).toContain("parent/1 → child/1 → parent/1");
@@ -91,7 +91,7 @@ test.each([[["why", "nobody"]], [["timers", "--limit", "x"]]])("%j is an error",
   expect(err).toContain(args.at(-1));
 });
 
-test("a circle of plain states and their history outlive kill -9 and a restart", async () => {
+test("a deadlock of plain states and their history outlive kill -9 and a restart", async () => {
   await running.stop();
   const [a, b] = ["退款 1", "ledger"] as const;
   const steps = [
@@ -107,7 +107,7 @@ test("a circle of plain states and their history outlive kill -9 and a restart",
     await client.putState(id, { ...(Lock && { Lock }), Selects: [{ ID: `${n}`, Cases: [{ Op, Chan }] }] });
   }
   const history = await outputOf("history", a);
-  expect(history).toMatch(/handed out +desk-2\n.*received +y z +ledger\n/);
+  expect(history).toMatch(/delivered +desk-2\n.*received +y z +ledger\n/);
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     await cluster.kill("n1", signal);
     await cluster.start("n1");

@@ -1,4 +1,4 @@
-/** Compares two OpenAPI documents: the newer API must take all requests of the older one, and answer with all its fields. */
+/** Compares two OpenAPI documents: the newer API must take all requests of the older one, and respond with all its fields. */
 
 /** Any object of a document. */
 interface Part {
@@ -69,7 +69,7 @@ export function routeBreaks(documents: Readonly<Record<"old" | "today", Document
       if (today === undefined) return [`${route} is missing`];
       return [
         ...compare(`${route} request`, requestOf(documents.old, old), requestOf(documents.today, today), true),
-        ...compare(`${route} answer`, { properties: old.responses }, { properties: today.responses }, false),
+        ...compare(`${route} response`, { properties: old.responses }, { properties: today.responses }, false),
       ];
     }),
   );

@@ -6,7 +6,7 @@
  */
 import ts from "typescript";
 
-interface Place {
+interface TypePosition {
   readonly path: string;
   /** Who makes the value. Unknown for an exported type, until a function uses it. */
   readonly maker: "program" | "sdk" | undefined;
@@ -53,11 +53,11 @@ export class Signatures {
     return [...new Set(found)];
   }
 
-  #symbols(old: ts.Symbol, today: ts.Symbol, place: Place): string[] {
+  #symbols(old: ts.Symbol, today: ts.Symbol, place: TypePosition): string[] {
     return this.#types(this.#checker.getTypeOfSymbol(old), this.#checker.getTypeOfSymbol(today), place);
   }
 
-  #types(old: ts.Type, today: ts.Type, place: Place): string[] {
+  #types(old: ts.Type, today: ts.Type, place: TypePosition): string[] {
     const checker = this.#checker;
     const { path, maker } = place;
     if (old === today || [old, today].flatMap(membersOf).some(isOpen) || old.flags & TypeFlags.Void) return [];
@@ -87,7 +87,7 @@ export class Signatures {
     return [...lost, ...gained.map((kind) => `${path} can be ${kind}`)];
   }
 
-  #objects(old: ts.Type, today: ts.Type, { path, maker }: Place): string[] {
+  #objects(old: ts.Type, today: ts.Type, { path, maker }: TypePosition): string[] {
     if (old === today) return [];
     const checker = this.#checker;
     const name = (old.aliasSymbol ?? old.getSymbol())?.name ?? "";
@@ -113,12 +113,12 @@ export class Signatures {
   }
 
   /** Of two arrays, promises or other types of the platform. */
-  #contents(old: ts.Type, today: ts.Type, place: Place): string[] {
+  #contents(old: ts.Type, today: ts.Type, place: TypePosition): string[] {
     const [before = [], now = []] = [old, today].map((one) => this.#checker.getTypeArguments(one as ts.TypeReference));
     return before.flatMap((one, n) => (now[n] ? this.#types(one, now[n], place) : [`${place.path}[${n}] is missing`]));
   }
 
-  #members(old: ts.Type, today: ts.Type, { path, maker }: Place): string[] {
+  #members(old: ts.Type, today: ts.Type, { path, maker }: TypePosition): string[] {
     const named = (type: ts.Type) =>
       type.getProperties().filter(({ name }) => !/^(__|#|~types$|prototype$)/.test(name));
     const changed = named(old).flatMap((member) => {
@@ -141,7 +141,7 @@ export class Signatures {
     return [...changed, ...added.map(({ name }) => `${path}.${name} is required`), ...calls, ...(indexed ?? [])];
   }
 
-  #calls(old: ts.Signature, today: ts.Signature, { path, maker }: Place): string[] {
+  #calls(old: ts.Signature, today: ts.Signature, { path, maker }: TypePosition): string[] {
     const caller = maker && (maker === "sdk" ? "program" : "sdk");
     const needed = ({ parameters }: ts.Signature) =>
       parameters

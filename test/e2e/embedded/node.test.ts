@@ -16,7 +16,7 @@ import { embedded, endpointOf, isRunning, logged, newProject, startsOf } from ".
 
 const isServed = async ({ client }: Embedded) => (await client.listChannels()) !== undefined;
 
-/** Takes a port as soon as it is free, and never answers. */
+/** Takes a port as soon as it is free, and never responds. */
 async function occupy(port: number): Promise<Server> {
   const stranger = createServer((socket) =>
     socket
@@ -207,7 +207,7 @@ test("when something takes the port of a killed node, the client and its worker 
   expect(endpointOf(dir).port).not.toBe(before.port);
   const headers = { authorization: `Bearer ${node.token}` };
   const metrics = async () => (await fetch(`${node.endpoint}/metrics`, { headers })).text();
-  await waitFor("a pulse at the new port", async () => (await metrics()).includes('route="/pulse"'));
+  await waitFor("a worker heartbeat at the new port", async () => (await metrics()).includes('route="/pulse"'));
 });
 
 test("strangers at the ports of a stopped node, and a damaged endpoint.json, do not keep it from its data", async () => {

@@ -10,17 +10,17 @@ import { createInterface } from "node:readline";
 import { expect } from "vitest";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
-import { ask, type Line, type Place } from "../../host/raw-worker.js";
+import { ask, type Line, type HostAddress } from "../../host/raw-worker.js";
 import { waitFor } from "../harness.js";
 
-export interface Running extends Place {
+export interface Running extends HostAddress {
   readonly child: ChildProcess;
   readonly log: readonly Line[];
   /** Resolves with the exit code. */
   readonly exited: Promise<number | null>;
 }
 
-export interface Launch extends Omit<Place, "url"> {
+export interface Launch extends Omit<HostAddress, "url"> {
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -77,7 +77,7 @@ export class Machine {
 }
 
 /** @param name with its labels. Absent counts as 0 */
-export async function metric(place: Place, name: string): Promise<number> {
+export async function metric(place: HostAddress, name: string): Promise<number> {
   const { detail = "" } = await ask(place, "GET", "/metrics");
   const line = detail.split("\n").find((one) => one.startsWith(`${name} `));
   return Number(line?.slice(name.length) ?? 0);
@@ -86,14 +86,14 @@ export async function metric(place: Place, name: string): Promise<number> {
 let runs = 0;
 
 /** @returns the path of the run */
-export async function startRun(place: Place, workflow: string, Input: unknown = null): Promise<string> {
+export async function startRun(place: HostAddress, workflow: string, Input: unknown = null): Promise<string> {
   const path = `/run/${workflow}%2F${++runs}`;
   expect(await ask(place, "PUT", path, { Input })).toMatchObject({ status: 201 });
   return path;
 }
 
 /** A worker with the script `doubling` completes a new run. */
-export async function expectDoubled(place: Place, workflow: string): Promise<void> {
+export async function expectDoubled(place: HostAddress, workflow: string): Promise<void> {
   const path = await startRun(place, workflow, 21);
   expect(await ask(place, "GET", `${path}?until=ended&wait=20`)).toMatchObject({ Status: "completed", Output: 42 });
 }

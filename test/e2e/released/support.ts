@@ -109,7 +109,7 @@ function chat(client: Client, { chatHandler, DurableChatTransport: Transport }: 
     deepStrictEqual([page.error, partsOf(page).at(-1)], [undefined, "tool-refund approval-requested"]);
     return async () => {
       await page.addToolApprovalResponse({ id: approvalOf(page), approved: true });
-      await until("the answer", () => page.error ?? (page.status === "ready" && partsOf(page).at(-1) === "Done."));
+      await until("the response", () => page.error ?? (page.status === "ready" && partsOf(page).at(-1) === "Done."));
       await page.sendMessage({ text: "Thanks" });
       deepStrictEqual(
         [page.error, ...partsOf(page)],

@@ -30,6 +30,6 @@ export const order = workflow("e2e-order", { version: 1 }, async (p, { shop, n }
 
 async function post(url: string, signal: AbortSignal): Promise<number> {
   const response = await fetch(url, { method: "POST", signal });
-  if (!response.ok) throw new Error(`the shop answered ${response.status}`);
+  if (!response.ok) throw new Error(`the shop responded with ${response.status}`);
   return Number(await response.text());
 }

@@ -49,7 +49,7 @@ test("a process that is called back by the service, in both ways of storing", as
     await p.sleep("200ms");
     return `${greeting}, ${await p.recv<string>(`e2e-more-${name}`)}`;
   });
-  for (const [name, more] of [["answer", {}] as const, ["requests", { endpoints }] as const]) {
+  for (const [name, more] of [["response", {}] as const, ["requests", { endpoints }] as const]) {
     steps = 0;
     const handler = serve({ workflows: [greet], secrets: [webhookSecret], ...more });
     const callback = await listen(createServer(nodeHandler(handler)));

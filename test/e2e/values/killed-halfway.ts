@@ -10,13 +10,13 @@ import { start } from "../embedded/folders.js";
 import { waitFor } from "../harness.js";
 import { codec, mebibyte, report } from "./report.js";
 
-interface Place {
+interface KillSetup {
   readonly api: string;
   /** Of a cluster of one node. */
   readonly dir: string;
 }
 
-export async function expectReportSurvives({ api, dir }: Place, isEncoded = false): Promise<void> {
+export async function expectReportSurvives({ api, dir }: KillSetup, isEncoded = false): Promise<void> {
   const client = createClient({ endpoints: api, ...(isEncoded && { codec }) });
   const program = [process.execPath, builtFile("test/e2e/values/report-worker.js"), api, isEncoded ? "codec" : ""];
   const [draft, review] = ["d".repeat(6 * mebibyte), "r".repeat(5 * mebibyte)];

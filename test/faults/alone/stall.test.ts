@@ -46,7 +46,7 @@ async function write(nodes: readonly string[], name: string): Promise<boolean> {
   return false;
 }
 
-test("K9 after a pause, a former leader gives no stale answers, and each lease has one holder", async () => {
+test("K9 after a pause, a former leader gives no stale responses, and each lease has one holder", async () => {
   const reads: Promise<{ name: string; status: number | undefined }>[] = [];
   const held: Held[] = [];
   for (let round = 0; round < rounds; round++) {
@@ -99,7 +99,7 @@ test("K9 after a pause, a former leader gives no stale answers, and each lease h
   const responses = await Promise.all(reads);
   const counts = new Map<number | undefined, number>();
   for (const { status } of responses) counts.set(status, (counts.get(status) ?? 0) + 1);
-  console.log(`reads of a leader that was stopped: ${JSON.stringify([...counts])}; hand-outs: ${held.length}`);
+  console.log(`reads of a leader that was stopped: ${JSON.stringify([...counts])}; deliveries: ${held.length}`);
   expect(responses.filter(({ status }) => status === 404)).toEqual([]);
   expect(counts.get(200)).toBeGreaterThan(0);
   for (let round = 0; round < rounds; round++) {

@@ -1,4 +1,4 @@
-"""Sends one request with Python's urllib as it comes: METHOD URL [BODY]. Prints the status and the answer."""
+"""Sends one request with Python's urllib as it comes: METHOD URL [BODY]. Prints the status and the response."""
 
 import sys
 import urllib.error
@@ -8,7 +8,7 @@ method, url, *body = sys.argv[1:]
 data = body[0].encode() if body else None
 request = urllib.request.Request(url, data, {"Content-Type": "application/json"}, method=method)
 try:
-    answer = urllib.request.urlopen(request)
+    response = urllib.request.urlopen(request)
 except urllib.error.HTTPError as error:
-    answer = error
-print(answer.status, answer.read().decode())
+    response = error
+print(response.status, response.read().decode())

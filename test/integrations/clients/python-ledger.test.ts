@@ -24,7 +24,7 @@ test.runIf(needs("python3.11")).for(seedsFrom(1, 60))("seed %i keeps all rules",
 });
 
 test.runIf(needs("python3.11"))("a dry run has the new key of a failed step that a reset has kept", async () => {
-  const body = [{ kind: "charge", fails: "loses its answer", once: true }, { kind: "charge" }] as const;
+  const body = [{ kind: "charge", fails: "loses its response", once: true }, { kind: "charge" }] as const;
   const program = { language: "python", main: { body: [{ kind: "all", body }] } } as const;
   const story = [{ do: "start" }, { do: "reset", from: 2 }] as const;
   const { history, verdict } = await trialOf({ seed: 1, program, story }, withPython);
@@ -50,7 +50,7 @@ test.runIf(needs("python3.11")).for([false, true])(
 test.runIf(needs("python3.11"))("a cancelled run with a bug owes the refund of its last step", async () => {
   const program = {
     language: "python",
-    main: { body: [{ kind: "charge", undo: {} }, { kind: "bug" }, { kind: "sleep", time: "1m" }] },
+    main: { body: [{ kind: "charge", compensation: {} }, { kind: "bug" }, { kind: "sleep", time: "1m" }] },
   } as const;
   const { history, verdict } = await trialOf(
     { seed: 1, program, story: [{ do: "start" }, { do: "cancel" }] },

@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { Failure, workflow, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { Failure, workflow, worker, type WorkerOptions, type ProcessContext } from "../../../sdk/sdk.js";
 import { receiving, sending, stage } from "./scene.js";
 import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
 import { needs } from "../../needs.js";
@@ -23,7 +23,7 @@ describe.runIf(needs("chromium"))("the console", () => {
   }
 
   test("finds an order, tells why it waits, sends what is missing, and shows its end", async () => {
-    const order = workflow("order", { version: 1 }, async (p) => [
+    const order = workflow("order", { version: 1 }, async (p: ProcessContext) => [
       await p.recv("approval"),
       await p.promise(),
       await p.inbox("address"),
@@ -55,7 +55,10 @@ describe.runIf(needs("chromium"))("the console", () => {
         if (isBroken) throw new Failure("card declined");
       }),
     );
-    const pay = workflow("pay", { version: 1 }, async (p) => [await p.call(charge, null), await p.inbox("receipt")]);
+    const pay = workflow("pay", { version: 1 }, async (p: ProcessContext) => [
+      await p.call(charge, null),
+      await p.inbox("receipt"),
+    ]);
     const shop = createClient({ endpoints: cluster().member("n1").api, namespace: "shop" });
     work([pay, charge], shop);
     const page = await visit("runs");
@@ -103,7 +106,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await page.getByLabel("Select").fill("recv exact\nsend nobody 2.50\ndefault");
     await see(page, '"Data":2.50', "Request");
     await page.keyboard.press("Control+Enter");
-    await see(page, '"__proto__": 1.0, "pi": 3.14159265358979323846', "Answer");
+    await see(page, '"__proto__": 1.0, "pi": 3.14159265358979323846', "Response");
     await go(page, "channel/exact");
     for (const button of ["Close…", "Close", "Receive…", "Receive"]) await press(page, button);
     await see(page, "It is closed true");

@@ -82,7 +82,7 @@ export class Seaweed {
     if (child?.kill("SIGKILL")) await once(child, "exit");
   }
 
-  /** Makes the server hang: it accepts connections and answers nothing. `thaw` ends that at once, unlike a new start. */
+  /** Makes the server hang: it accepts connections and never responds. `thaw` ends that at once, unlike a new start. */
   freeze(): void {
     this.#process?.kill("SIGSTOP");
   }

@@ -92,7 +92,7 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
   "answer-untrue": {
     program: main({ kind: "request", time: "5m" }),
     story: [start, { do: "ask" }],
-    falsify: (event) => (event.is === "asked" ? { ...event, answer: "question 2" } : undefined),
+    falsify: (event) => (event.is === "asked" ? { ...event, response: "question 2" } : undefined),
   },
   "keys-untrue": {
     program: failing(),

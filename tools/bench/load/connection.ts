@@ -1,5 +1,5 @@
 /**
- * A keep-alive HTTP/1.1 connection for load. It sends one request at a time and only reads answers with a
+ * A keep-alive HTTP/1.1 connection for load. It sends one request at a time and only reads responses with a
  * Content-Length. It does as little as possible, because the load uses the same CPU as the measured nodes.
  */
 import { once } from "node:events";
@@ -72,7 +72,7 @@ export class Connection {
     if (end < 0) return;
     const head = all.toString("latin1", 0, end);
     const length = /content-length: (\d+)/i.exec(head)?.[1];
-    if (length === undefined) return this.#fail(new Error(`an answer without Content-Length:\n${head}`));
+    if (length === undefined) return this.#fail(new Error(`a response without Content-Length:\n${head}`));
     this.#wantedBytes = end + 4 + Number(length);
     if (all.length < this.#wantedBytes) return;
     const response = { status: Number(head.slice(9, 12)), body: all.subarray(end + 4, this.#wantedBytes) };

@@ -74,7 +74,7 @@ export async function closedLoop<C>({ connections, workload, samples, clock }: L
   await Promise.all(workers);
 }
 
-/** How long an open loop waits for missing answers when its time is over. */
+/** How long an open loop waits for missing responses when its time is over. */
 export const drainMs = 10_000;
 
 export interface Rate {

@@ -1,6 +1,6 @@
 /** The interfaces of a workload and of a subject, which is a cluster of slct or of a peer. */
 
-/** The loop body of one worker. @returns the number of completed operations @throws WrongAnswer */
+/** The loop body of one worker. @returns the number of completed operations @throws WrongResponse */
 export type Step<C> = (connection: C, worker: number, round: number) => Promise<number>;
 
 export interface Workload<C> {
@@ -36,9 +36,9 @@ export interface Subject<C extends Closable> {
 
 export class WrongResponse extends Error {}
 
-/** @throws WrongAnswer */
+/** @throws WrongResponse */
 export function expectResponse(condition: boolean, what: string, seen: unknown): asserts condition {
-  if (!condition) throw new WrongResponse(`wrong answer to ${what}: ${String(seen).slice(0, 300)}`);
+  if (!condition) throw new WrongResponse(`wrong response to ${what}: ${String(seen).slice(0, 300)}`);
 }
 
 const firstBytes = 16;

@@ -110,7 +110,7 @@ export function steps(connections: number): SlctWorkload {
       const lock = lockIn(polled.body);
       expectResponse(lock !== undefined && polled.body.includes(`"ID":"${id}"`), "poll", polled.body);
       const put = await connection.request("PUT", `/state/${id}`, `{"Lock":"${lock}",${again}}`);
-      expectResponse(put.status === 200 && put.body.includes('"Status":"pending"'), "put back", put.body);
+      expectResponse(put.status === 200 && put.body.includes('"Status":"pending"'), "commit", put.body);
       return 1;
     },
   };
@@ -198,7 +198,7 @@ export function mixed(connections: number): SlctWorkload {
       const lock = lockIn(polled.body);
       expectResponse(lock !== undefined && polled.body.includes(data), "poll", polled.body);
       const put = await connection.request("PUT", `/state/${id}`, `{"Lock":"${lock}","Data":"end"}`);
-      expectResponse(put.status === 200 && put.body.includes('"Status":"done"'), "put back", put.body);
+      expectResponse(put.status === 200 && put.body.includes('"Status":"done"'), "commit", put.body);
       return 4;
     },
   };

@@ -2,8 +2,8 @@
  * A gRPC connection for load. It makes one unary call at a time and writes the HTTP/2 frames itself, so that it needs
  * as little CPU as the HTTP connection that loads slct.
  *
- * It has what etcd's server needs: constant header blocks, answers to SETTINGS and PING, flow control. It does not
- * decode answer headers: a response without a message is an error. Source: RFC 9113 §4–§6, RFC 7541 §6.2.2, the
+ * It has what etcd's server needs: constant header blocks, responses to SETTINGS and PING, flow control. It does not
+ * decode response headers: a response without a message is an error. Source: RFC 9113 §4–§6, RFC 7541 §6.2.2, the
  * gRPC-over-HTTP2 protocol.
  */
 import type { Socket } from "node:net";
@@ -155,7 +155,7 @@ export class GrpcConnection {
     this.#call = undefined;
     const all = call.parts.length === 1 ? (call.parts[0] ?? Buffer.alloc(0)) : Buffer.concat(call.parts);
     if (all.length >= 5 && all.readUInt32BE(1) === all.length - 5) call.resolve(all.subarray(5));
-    else call.reject(new Error("the call was answered without a message"));
+    else call.reject(new Error("the call has ended without a message"));
   }
 
   #fail(error: Error): void {

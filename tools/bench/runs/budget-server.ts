@@ -1,6 +1,6 @@
 /**
- * The HTTP part of a PUT, without a cluster. `bare` is an HTTP server of Node.js that reads a body and answers. `api`
- * is the API of slct with a node that commits at once. It sends its port to the parent process, and answers every
+ * The HTTP part of a PUT, without a cluster. `bare` is an HTTP server of Node.js that reads a body and responds. `api`
+ * is the API of slct with a node that commits at once. It sends its port to the parent process, and responds to every
  * message with its CPU time.
  */
 import { once } from "node:events";

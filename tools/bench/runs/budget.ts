@@ -53,8 +53,8 @@ export async function budget(cluster: SlctCluster, dir: string, options: BenchOp
     const body = `{"Data":"${"x".repeat(bytes)}","Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"paid"}]}]}`;
     const bare = await ingress("bare", body);
     const steps: Step[] = [
-      { name: "Node's HTTP server: read, answer", times: 1, micros: bare },
-      { name: "API: route, parse, check, command, answer", times: 1, micros: (await ingress("api", body)) - bare },
+      { name: "Node's HTTP server: read, response", times: 1, micros: bare },
+      { name: "API: route, parse, check, command, response", times: 1, micros: (await ingress("api", body)) - bare },
       { name: "encode the entry", times: 1, micros: await encoding(bytes) },
       // Two of three requests reach a follower; the leader sends each entry to both followers.
       { name: "peer link: frame, checksum, socket, both ends", times: 2 + 2 / 3, micros: await link(bytes) },

@@ -36,10 +36,10 @@ export async function longRun(cluster: SlctCluster, steps: number, found: Found)
   if (steps < 2 * window) throw new Error(`--process must be at least ${2 * window}`);
   await untilQuiet(cluster);
   const leader = cluster.ids.indexOf(await cluster.leader());
-  // The others then write only to their files, and short answers to the leader.
+  // The others then write only to their files, and short responses to the leader.
   const endpoints = cluster.apis.filter((_, node) => node === leader);
   const read = async (): Promise<Reading> => {
-    // A node writes all its records before it answers this.
+    // A node writes all its records before it responds to this.
     await Promise.all(cluster.apis.map((api) => createClient(api).cluster()));
     return {
       cpuSeconds: ownCpuSeconds() + sum(cluster.pids.map((pid) => usageOf(pid).cpuSeconds)),

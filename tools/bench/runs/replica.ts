@@ -2,7 +2,7 @@
  * One of three nodes of a very simple replicated store: `node replica.js FILE HTTP LEADER [leader]`.
  *
  * It accepts JSON over HTTP, computes a checksum and sends the record to the leader. The leader and a follower write
- * and sync batches, then the node answers. It has no elections and no reads. The regression guard compares slct with
+ * and sync batches, then the node responds. It has no elections and no reads. The regression guard compares slct with
  * it, because a busy machine slows down both.
  */
 import { open, type FileHandle } from "node:fs/promises";

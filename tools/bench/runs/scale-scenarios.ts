@@ -35,7 +35,7 @@ async function pollAndCommit(connection: Connection, prefix: string, rest: (id: 
   const [lock, id] = [lockIn(polled.body), /"ID":"([^"]+)"/.exec(polled.body.toString("latin1"))?.[1]];
   expectResponse(lock !== undefined && id?.startsWith(prefix) === true, "poll", polled.body);
   const put = await connection.request("PUT", `/state/${id}`, `{"Lock":"${lock}",${rest(id ?? "")}}`);
-  expectResponse(put.status === 200 && put.body.includes(`"ID":"${id}"`), "put back", put.body);
+  expectResponse(put.status === 200 && put.body.includes(`"ID":"${id}"`), "commit", put.body);
 }
 
 const receive = (chan: string) => `"Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"${chan}"}]}]`;

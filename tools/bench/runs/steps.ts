@@ -49,7 +49,7 @@ const requests: readonly Large[] = [
   { name: "PUT, 1,024 states spawned", send: (connection, id) => put(connection, id, spawned(id)) },
   { name: "GET of 1,024 selects", prepare: putLarge, send: (one, id) => one.request("GET", `/state/${id}`) },
   { name: "lease of 1,024 selects", prepare: putLarge, send: lock },
-  { name: "put-back of 1,024 selects", prepare: putLarge, send: commit },
+  { name: "commit of 1,024 selects", prepare: putLarge, send: commit },
   {
     name: "DELETE of 1,024 selects",
     prepare: putLarge,

@@ -1,5 +1,5 @@
 /** The measured workflows in slct's SDK, with default options. `Programs` in engine.ts says what they do. */
-import { workflow } from "../../../sdk/sdk.js";
+import { typed, workflow } from "../../../sdk/sdk.js";
 import {
   advance,
   childPageLength,
@@ -24,10 +24,14 @@ export const fanOut = workflow("fanOut", { version: 1 }, async (p, { seed, count
   return await Promise.all(inputs.map((input) => p.call(chain, input)));
 });
 
-export const signalled = workflow("signalled", { version: 1 }, async (p, seed: number) => {
-  const { value } = await p.select({ signal: p.inbox<number>("signal") });
-  return seed + value;
-});
+export const signalled = workflow(
+  "signalled",
+  { version: 1, signals: { signal: typed<number>() } },
+  async (p, seed: number) => {
+    const { value } = await p.select({ signal: p.inbox("signal") });
+    return seed + value;
+  },
+);
 
 const page = workflow("page", { version: 1 }, (p, value: number) =>
   p.step("page", () => pageAfter(value, childPageLength)),

@@ -12,7 +12,7 @@ import {
   type Programs,
 } from "./engine.js";
 
-/** One run, from its start to its result. @throws WrongAnswer */
+/** One run, from its start to its result. @throws WrongResponse */
 export type Run = (programs: Programs) => Promise<void>;
 
 export interface WorkflowLoad {

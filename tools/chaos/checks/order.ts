@@ -23,7 +23,7 @@ export function checkOrder(operations: readonly Operation[]): Violation[] {
       if (highest === undefined || before.index > highest.index) highest = before;
     }
     if (highest === undefined) continue;
-    // A write is a new entry, so its index must be larger than those of earlier answers.
+    // A write is a new entry, so its index must be larger than those of earlier responses.
     const isBehind = one.writes ? one.index <= highest.index : one.index < highest.index;
     if (isBehind && found.length < shownMax)
       found.push({ kind: one.writes ? "reordered" : "stale", what: say(one, highest) });

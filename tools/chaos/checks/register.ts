@@ -1,4 +1,4 @@
-/** The model of a state as a register with a version: the allowed answers to a read, a write and a compare-and-set. */
+/** The model of a state as a register with a version: the allowed responses to a read, a write and a compare-and-set. */
 import type { Call, Model } from "./linearizability.js";
 
 export interface Register {

@@ -82,7 +82,7 @@ export const badLinkFaults: readonly Fault[] = [
   {
     ...{ name: "lost-answers", group, weight: 2, holdMs: [2000, 6000], missing },
     inject(context) {
-      context.note("requests arrive, answers do not");
+      context.note("requests arrive, responses do not");
       const rule = { backward: { hold: true } };
       return Promise.resolve(
         proxies(context).impose({ from: clients, to: context.random.pick(context.cluster.ids), rule }),

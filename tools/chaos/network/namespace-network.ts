@@ -6,7 +6,7 @@ import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_pr
 import { readlinkSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { isInside } from "./namespaces.js";
-import type { Network, Place } from "./network.js";
+import type { Network, NodeAddresses } from "./network.js";
 import { undoAll, type Undo } from "../undo.js";
 
 const bridge = "chaos0";
@@ -51,7 +51,7 @@ export class NamespaceNetwork implements Network {
 
   private constructor() {}
 
-  async place(id: string): Promise<Place> {
+  async place(id: string): Promise<NodeAddresses> {
     const number = this.#namespaces.size + 1;
     const address = `${subnet}.${number}`;
     const port = `port${number}`;

@@ -6,7 +6,7 @@ import type { ClusterMember } from "../../../src/cli/local/cluster-file.js";
 import type { Undo } from "../undo.js";
 
 /** The addresses of a node, and how to start it there. */
-export interface Place {
+export interface NodeAddresses {
   /** The addresses that the other nodes use. */
   readonly member: ClusterMember;
   /** More flags for the node. */
@@ -20,7 +20,7 @@ export interface Place {
 export interface Network {
   readonly kind: "proxies" | "namespaces";
   /** Reserves addresses for one more node. */
-  place(id: string): Promise<Place>;
+  place(id: string): Promise<NodeAddresses>;
   /** The address of this process for callbacks of the nodes. */
   readonly callbackHost: string;
   /** The address range to which nodes may send callbacks. */

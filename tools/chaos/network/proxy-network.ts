@@ -4,7 +4,7 @@
  */
 import { apiOf } from "../../../src/cli/local/node-process.js";
 import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
-import type { Network, Place } from "./network.js";
+import type { Network, NodeAddresses } from "./network.js";
 import type { Impairment } from "./pipe.js";
 import { Proxy, type LinkRule, type ProxyCounts } from "./proxy.js";
 import type { Random } from "../../random.js";
@@ -35,7 +35,7 @@ export class ProxyNetwork implements Network {
     this.#random = random;
   }
 
-  async place(id: string): Promise<Place> {
+  async place(id: string): Promise<NodeAddresses> {
     const [apiPort = 0, peerPort = 0, apiProxy = 0, peerProxy = 0] = await freePorts(4, this.#ports);
     for (const port of [apiPort, peerPort, apiProxy, peerProxy]) this.#ports.add(port);
     await this.#open(id, { port: apiProxy, target: apiPort, dialer: clients });

@@ -17,7 +17,7 @@ export interface LinkRule {
   readonly forward?: Impairment;
   /** From the node to the dialer. */
   readonly backward?: Impairment;
-  /** Share of the requests that are sent to the node again, over a new connection. That answer is discarded. */
+  /** Share of the requests that are sent to the node again, over a new connection. That response is discarded. */
   readonly replay?: number;
 }
 

@@ -17,7 +17,7 @@ export interface Ended {
 
 export const stepsEach = 8;
 const paceMs = 60;
-/** Shares of the calls that the receiver answers with an error, or does not respond. */
+/** Shares of the calls to which the receiver responds with an error, or not at all. */
 const errorRate = 0.05;
 const silenceRate = 0.03;
 /** How long each request waits for the end of a process. */
@@ -77,7 +77,7 @@ export function checkCallbacks(ended: readonly (readonly [string, Ended])[], cal
     if (before !== undefined && call.Data.n < before.Data.n)
       found.push({ kind: "lost", what: `${call.ID} went back from ${before.Data.n} to ${call.Data.n}` });
     if (before?.Version === call.Version)
-      found.push({ kind: "overlap", what: `${call.ID} was handed out twice at version ${call.Version}` });
+      found.push({ kind: "overlap", what: `${call.ID} was delivered twice at version ${call.Version}` });
     last.set(call.ID, call);
   }
   return found;

@@ -49,7 +49,7 @@ export function leases(target: Target): Workload {
     const reply = await client.call("PUT", statePath(ID), { body });
     if (reply.status === 200) holding.put = "accepted";
     else if (reply.status === 409) holding.put = "refused";
-    else found.push(wrong(`put back ${ID}`, reply));
+    else found.push(wrong(`commit ${ID}`, reply));
   };
   const running = loops(workers, paceMs, async (worker) => {
     await created;
@@ -75,7 +75,7 @@ export function leases(target: Target): Workload {
     stop: () => running.stop(),
     counts: () => {
       const all = [...held.values()].flat();
-      return { handOuts: all.length, accepted: all.filter(({ put }) => put === "accepted").length, fenced };
+      return { deliveries: all.length, accepted: all.filter(({ put }) => put === "accepted").length, fenced };
     },
     async violations() {
       for (const [id, holdings] of held) {
@@ -104,7 +104,7 @@ export function checkLeases(id: string, holdings: readonly Holding[], n: number)
     const before = ordered[at - 1];
     if (before === undefined) return;
     if (one.version === before.version)
-      found.push({ kind: "overlap", what: `${id} was handed out twice at version ${one.version}` });
+      found.push({ kind: "overlap", what: `${id} was delivered twice at version ${one.version}` });
     const steps = before.put === "accepted" ? 1 : 0;
     if (one.n < before.n + steps)
       found.push({ kind: "lost", what: `${id} went back from ${before.n + steps} to ${one.n}` });

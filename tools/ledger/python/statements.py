@@ -95,22 +95,22 @@ async def call_bank(order: Json, frame: Frame) -> Json:
 async def charge(statement: Statement, frame: Frame) -> Json:
     path = frame.path_of(statement)
     # A loop refuses `slct.defer`.
-    undo = None if frame.is_in_loop else statement.get("undo")
-    is_early = undo is not None and undo.get("isEarly")
+    compensation = None if frame.is_in_loop else statement.get("compensation")
+    is_early = compensation is not None and compensation.get("isEarly")
 
     async def refund(how: Statement, receipt: str | None) -> None:
         if "sleep" in how:
             await asyncio.sleep(how["sleep"])
         order = order_of("refund", frame.path_of(statement, "refund"), how, frame)
-        await call_bank({**order, "undoes": given({"path": path, "receipt": receipt})}, frame)
+        await call_bank({**order, "compensates": given({"path": path, "receipt": receipt})}, frame)
 
-    if undo is not None and is_early:
-        slct.defer(refund, undo, None)
+    if compensation is not None and is_early:
+        slct.defer(refund, compensation, None)
     marks = given({"once": statement.get("once"), "isDeferred": is_early or None})
     receipt = await call_bank(order_of("charge", path, statement, frame) | marks, frame)
-    if undo is not None and not is_early:
-        slct.defer(refund, undo, receipt)
-    frame.report(path, "result", receipt=receipt, isDeferred=undo is not None)
+    if compensation is not None and not is_early:
+        slct.defer(refund, compensation, receipt)
+    frame.report(path, "result", receipt=receipt, isDeferred=compensation is not None)
     return receipt
 
 

@@ -61,7 +61,7 @@ function* onceRepeated(facts: Facts): Iterable<string> {
     const listings = between(facts.verbs, first, second).flatMap((verb) => facts.listings(verb, path));
     if (listings.length === 0) yield `${path} has attempts: 1 and executes again, but no dry run has listed it`;
     const isAborted =
-      first.worker?.diedAtMs === undefined && !facts.all("answer").some(({ call }) => call === first.index);
+      first.worker?.diedAtMs === undefined && !facts.all("response").some(({ call }) => call === first.index);
     if (isAborted && !facts.isForced(path, first, second))
       yield `${path} has attempts: 1, was aborted, and executes again without force`;
   }

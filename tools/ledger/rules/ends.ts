@@ -77,7 +77,7 @@ function* retryRefused(facts: Facts): Iterable<string> {
 }
 
 /**
- * A step also counts as aborted if its response came at the moment of a failure or a crash, so that it may not be stored. That answer
+ * A step also counts as aborted if its response came at the moment of a failure or a crash, so that it may not be stored. That response
  * may itself be a failure.
  */
 function hasAbortedOnce(facts: Facts, verb: Moment): boolean {
@@ -110,12 +110,12 @@ function isDeclined({ Type, Status, Error }: Run): boolean {
   return Type === "main" && Status === "failed" && Error?.Code === "bank";
 }
 
-/** No error reaches the process, the cluster comes to rest, and each verb gets a clear answer. */
+/** No error reaches the process, the cluster comes to rest, and each verb gets a clear response. */
 function* errorEscapes(facts: Facts): Iterable<string> {
   for (const { error } of facts.all("escaped"))
     yield `an error has reached the process: ${error instanceof Error ? error.stack : String(error)}`;
   for (const { verb, run, refusal } of facts.all("verb")) {
     if (refusal === undefined || refusalCodes.includes((refusal as { code?: string }).code ?? "")) continue;
-    yield `the ${verb} of ${run.ID} has no clear answer: ${refusal.stack}`;
+    yield `the ${verb} of ${run.ID} has no clear response: ${refusal.stack}`;
   }
 }

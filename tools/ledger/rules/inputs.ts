@@ -36,7 +36,7 @@ function* signalLost(facts: Facts): Iterable<string> {
   }
 }
 
-/** A workflow without branches must read signals in the order of their sending, even if a repair has given them back to it. */
+/** A workflow without branches must read signals in the order of their sending, even if a repair has returned them to it. */
 function* signalOrder(facts: Facts): Iterable<string> {
   const positionOf = (input: string) => facts.all("told").findIndex(({ value }) => value === input);
   for (const done of facts.all("completed")) {
@@ -64,8 +64,8 @@ function* bookedTwice(facts: Facts): Iterable<string> {
 
 /** The caller of a request gets the response to its own question, and is not told that nobody took a request that the code took. */
 function* responseUntrue(facts: Facts): Iterable<string> {
-  for (const { value, answer: response } of facts.all("asked")) {
-    if (typeof response === "string" && response !== value) yield `"${value}" gets the answer to "${response}"`;
+  for (const { value, response: response } of facts.all("asked")) {
+    if (typeof response === "string" && response !== value) yield `"${value}" gets the response to "${response}"`;
     const isTaken = facts.stored("wait").some((wait) => wait.value === value);
     if (isTaken && (response as { code?: string }).code === "not_ready")
       yield `"${value}" is taken, but its caller is told that it is not`;

@@ -55,7 +55,7 @@ function* inTakes(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
 /** An attempt of the activity holds its place from its call to its response. */
 function* inActivity(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
   for (const call of calls.filter(({ kind }) => kind === "bill")) {
-    const responses = facts.all("answer").filter((response) => response.call === call.index);
+    const responses = facts.all("response").filter((response) => response.call === call.index);
     const holder = `${call.path} in call ${call.index}`;
     for (const { index, atMs } of [call, ...responses]) yield { index, atMs, holder, path: call.path, key: "" };
   }

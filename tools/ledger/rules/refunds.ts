@@ -66,7 +66,7 @@ function isReleased(facts: Facts, run: Run, path: string, debt: Moment, look: Mo
   // A `p.defer` before the step of a fork belongs to the original, even if the fork makes the charge again.
   const isFork = facts.verbs.some(({ copy, options }) => copy === run.path && options.from !== undefined);
   // The same holds for one that has executed before a forced repair, as the refusal of that repair has said.
-  const refunds = before(facts.all("call"), debt).filter(({ undoes: compensates }) => compensates?.path === path);
+  const refunds = before(facts.all("call"), debt).filter(({ compensates }) => compensates?.path === path);
   const isSpent = refunds.some((refund) => facts.isForced(path, refund, debt));
   if ((isFork || isSpent) && facts.all("call").some((call) => call.path === path && call.isDeferred)) return true;
   // A termination compensates nothing, and neither does a repair that goes back before a charge.
@@ -91,11 +91,11 @@ function* debtRepeated(facts: Facts): Iterable<string> {
   for (const verb of facts.verbs.filter(({ dryRun }) => dryRun !== undefined)) {
     const debtors = facts.runsBefore(verb).filter((run) => owes(run) && isWithin(run.path, verb.run.path));
     for (const debtor of debtors) {
-      for (const { undoes: compensates } of failedRefunds(facts, debtor, verb)) {
+      for (const { compensates } of failedRefunds(facts, debtor, verb)) {
         const path = compensates?.path.replace(verb.run.path, verb.copy ?? verb.run.path);
         const again = facts.all("charged").find((charge) => charge.path === path && charge.index > verb.index);
         if (again === undefined || facts.verbsAt(again.path, verb, again).length > 0) continue;
-        if (failedRefunds(facts, debtor, again).some((refund) => refund.undoes?.path === compensates?.path))
+        if (failedRefunds(facts, debtor, again).some((refund) => refund.compensates?.path === compensates?.path))
           yield `${again.path} is charged although ${debtor.ID} owes the refund of that work`;
       }
     }

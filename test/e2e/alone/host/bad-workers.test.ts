@@ -56,7 +56,7 @@ async function untilStopped(worker: RawWorker, run: string): Promise<void> {
 }
 
 describe.concurrent("a worker that", { timeout: 90_000 }, () => {
-  test("never answers", async () => {
+  test("never responds", async () => {
     const worker = await open("mute", { script: () => [] });
     await startRun(node, "mute");
     expect(await worker.ended).toMatchObject({ Code: "timeout" });

@@ -62,8 +62,8 @@ test.each([
 
 test.each([
   ["poll", /poll/, {}],
-  ["put-back", /^PATCH .*wait=/, {}],
-  ["put-back-without-pulse", /^PATCH .*wait=/, { lease: "30s" }],
+  ["commit", /^PATCH .*wait=/, {}],
+  ["commit-without-heartbeat", /^PATCH .*wait=/, { lease: "30s" }],
 ])("W25 a worker that stops releases what was on its way: %s", async (namespace, which, options) => {
   const { api } = cluster.member("n1");
   const client = createClient({ endpoints: api, namespace });

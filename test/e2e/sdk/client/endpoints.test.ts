@@ -62,7 +62,7 @@ test.each([[[503, 200]], [[503, 200, 200]], [[503, 503, 200]]])(
 
 test("a call whose time runs out at a frozen node names that node, and the next call goes elsewhere", async () => {
   const { get, seen, servers } = await open([frozen, slow(20), slow(20)]);
-  await expect(get("/short", { timeoutMs: 500 })).rejects.toThrow(`${servers[0]?.url} did not answer in time`);
+  await expect(get("/short", { timeoutMs: 500 })).rejects.toThrow(`${servers[0]?.url} did not respond in time`);
   await get("/later");
   expect(seen.map((paths) => paths.includes("/later"))).toEqual([false, true, false]);
 });
@@ -90,7 +90,7 @@ test("after a single attempt without a response, the next call goes elsewhere", 
   expect(await get("/b", { retry: false })).toMatchObject({ status: 200 });
 });
 
-test("a frozen node is left soon if another one answers", async () => {
+test("a frozen node is left soon if another one responds", async () => {
   const { get } = await open([frozen, 200, frozen]);
   expect(await get("/a", { timeoutMs: 4500 })).toMatchObject({ status: 200 });
 });
@@ -106,7 +106,7 @@ test("a single attempt waits for a node that stalls", async () => {
   expect(await get("/a", { retry: false })).toMatchObject({ status: 200 });
 });
 
-test("a node is not left while it answers other calls", async () => {
+test("a node is not left while it responds to other calls", async () => {
   const busy = untilAskedTwice((path, res) => path === "/other" && res.end());
   const { get, seen } = await open([busy, 200]);
   let isOver = false;

@@ -1,4 +1,4 @@
-/** A node that is cut off from the others still answers its clients, but learns nothing new. They go on at another node. */
+/** A node that is cut off from the others still responds to its clients, but learns nothing new. They go on at another node. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -57,9 +57,9 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
   await cut();
   const begunMs = performance.now();
   await elsewhere.send(`paid-${role}`, 30, { wait: "30s" });
-  await elsewhere.send(`asked-${role}`, "answer", { wait: "30s" });
+  await elsewhere.send(`asked-${role}`, "response", { wait: "30s" });
   await elsewhere.makeChannel(`news-${role}-2`, 1);
-  expect(await waits).toMatchObject([30, { value: "answer" }, { value: { Chan: `news-${role}-2` } }]);
+  expect(await waits).toMatchObject([30, { value: "response" }, { value: { Chan: `news-${role}-2` } }]);
   expect(performance.now() - begunMs).toBeLessThan(15_000);
 });
 

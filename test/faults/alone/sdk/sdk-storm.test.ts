@@ -137,7 +137,7 @@ test("the storm", async () => {
   const { effects, attempts, refused, lost } = outside;
   console.log(
     `${ids.length} processes, ${kills.length} kills (${kills.filter((one) => one === "leader").length} leaders): ` +
-      `${expected.length} effects, ${effects.size} keys, ${attempts} attempts (${refused} refused, ${lost} answers lost), ` +
+      `${expected.length} effects, ${effects.size} keys, ${attempts} attempts (${refused} refused, ${lost} responses lost), ` +
       `${((performance.now() - beganMs) / 1000).toFixed(1)} s`,
   );
 });

@@ -10,7 +10,7 @@ import { flipBit, Site } from "../../../cluster/backup/site.js";
 
 const dayMs = 86_400_000;
 const markOf = ({ index, hash }: StateMark) => ({ index, hash });
-const outage = { error: new StoreError("unreachable", "the store does not answer") };
+const outage = { error: new StoreError("unreachable", "the store does not respond") };
 const allFiles = (site: Site) => [...site.files("log"), ...site.files("parts"), ...site.files("snapshots")];
 
 test("an outage fails no write, keeps the log, raises the alarm after 30 s, and heals without a snapshot", async () => {
@@ -18,11 +18,11 @@ test("an outage fails no write, keeps the log, raises the alarm after 30 s, and 
   const before = await site.save();
   site.fault = outage;
   const first = await site.write(1000);
-  await site.cluster.until(() => site.status?.problem === "cannot upload the log: the store does not answer");
+  await site.cluster.until(() => site.status?.problem === "cannot upload the log: the store does not respond");
   expect([site.alarm, site.status?.index]).toEqual([undefined, before.index]);
   site.aheadMs += 30_000;
   await site.cluster.until(() => site.alarm !== undefined);
-  expect(site.alarm).toMatch(/^the backup is 3\d s behind, and cannot upload the log: the store does not answer$/);
+  expect(site.alarm).toMatch(/^the backup is 3\d s behind, and cannot upload the log: the store does not respond$/);
   expect(site.cluster.count("n1", "backup.failed")).toBe(1);
 
   site.fault = undefined;

@@ -227,7 +227,7 @@ describe("what is refused, and what repeats", () => {
     expect(await end(node(other).change(add("n4")))).toBe("exists");
   });
 
-  it("a removal that would leave no majority that answers", async () => {
+  it("a removal that would leave no majority that responds", async () => {
     const leads = await leader();
     const [silent = "", other = ""] = ["n1", "n2", "n3"].filter((id) => id !== leads);
     await close(silent);
@@ -239,7 +239,7 @@ describe("what is refused, and what repeats", () => {
     expect(await end(node(leads).change(remove(leads)))).toBe("busy");
   });
 
-  it("a removal that would leave no majority that answers, asked of a leader that nobody else has answered yet", async () => {
+  it("a removal that would leave no majority that responds, asked of a leader to which nobody else has responded yet", async () => {
     const leads = await leader();
     const [silent = "", other = ""] = ["n1", "n2", "n3"].filter((id) => id !== leads);
     await close(silent);

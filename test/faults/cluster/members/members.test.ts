@@ -163,7 +163,7 @@ it("a leader that is cut off costs those behind it a response, and nobody a valu
   expect(new Set(await hashes()).size).toBe(1);
 });
 
-it("a node that starts again has what it acknowledged, and answers for nothing of its earlier run", async () => {
+it("a node that starts again has what it acknowledged, and responds to no request of its earlier run", async () => {
   await begun();
   for (let n = 0; n < 9; n++) expect(await endOf(nodeAt(n).submit(create(`s${n}`, `c${n}`)))).toBe("done");
   const waiting = endOfWait(nodeAt(0).submitAndWait((ref) => receive("plain", ref), { waitMs: 20_000, signal: never }));

@@ -1,5 +1,5 @@
 /**
- * Messages to objects while workers die: their IDs, their order, those that cannot be stored, and calls in a circle.
+ * Messages to objects while workers die: their IDs, their order, those that cannot be stored, and calls that deadlock.
  */
 import { expect, test } from "vitest";
 import { object, workflow, type ObjectContext } from "../../../../sdk/sdk.js";
@@ -144,8 +144,8 @@ test("a call that nobody awaits may go to its caller, and so may its response", 
   const hear: Hear = async (o, what) => {
     o.state.push(what);
     if (what === "call yourself") void o.call(ear.of("a").hear, "yourself");
-    if (what === "call b") void o.call(ear.of("b").hear, "answer a");
-    if (what === "answer a") await o.call(ear.of("a").hear, "answer of b");
+    if (what === "call b") void o.call(ear.of("b").hear, "response a");
+    if (what === "response a") await o.call(ear.of("a").hear, "response of b");
     return Promise.resolve(o.state);
   };
   const ear = object("ear", { version: 1 }, { initial: (): string[] => [], handlers: { hear } });
@@ -157,7 +157,7 @@ test("a call that nobody awaits may go to its caller, and so may its response", 
       await say("call b");
       await client.result(await client.start(ear.of("b").hear, "last"));
       const [first, ...heard] = await say("last");
-      expect([first, ...heard.sort()]).toEqual(["call yourself", "answer of b", "call b", "last", "yourself"]);
+      expect([first, ...heard.sort()]).toEqual(["call yourself", "response of b", "call b", "last", "yourself"]);
     },
   });
 });
