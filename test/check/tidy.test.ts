@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import ts from "typescript";
 import { describe, expect, test } from "vitest";
+import { kindMembers } from "../../runs/format/format.js";
 import { cycles, violations } from "../tidy/matrix.js";
 import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "../tidy/sources.js";
 
@@ -163,13 +164,14 @@ test("code asks for a feature by its name, and compares no cluster version with 
 });
 
 test("only runs/format/format.ts knows the layouts of a run, and tells the kind of an entry from its members", () => {
-  const ownMembers = /^"(at|did|left|last|closed|keyed|kept|told|given|refused|wentOn)"$/;
+  const ownMembers = [...kindMembers, "left", "last", "keyed", "kept", "told", "given", "refused", "wentOn"];
   const rule = ({ path, tree }: Source) => {
     if (!/^(api|console|protocol|runs|sdk|src)\//.test(path) || path === "runs/format/format.ts") return [];
     const isMemberTest = (node: ts.Node) =>
       ts.isBinaryExpression(node) &&
       node.operatorToken.kind === ts.SyntaxKind.InKeyword &&
-      (ownMembers.test(node.left.getText(tree)) || /entry$/i.test(node.right.getText(tree)));
+      ((ts.isStringLiteral(node.left) && ownMembers.includes(node.left.text)) ||
+        /entry$/i.test(node.right.getText(tree)));
     const usesMember = (node: ts.Node) =>
       (ts.isPropertyAccessExpression(node) && /^(slct|did)$/.test(node.name.text)) ||
       (ts.isBindingElement(node) && node.name.getText(tree) === "slct");

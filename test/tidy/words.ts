@@ -23,7 +23,7 @@ interface OldWord {
 const aboutRuns = /^(protocol|runs|select|sdk|api|console|src\/(testing|host\/worker)|test\/(sdk|runs|select))\//;
 /** A model answers a user, a worker answers its host, and the interpreter answers an operation. None of that is HTTP. */
 const otherAnswers =
-  /\/ai[/._-]|chat|agent|^raft|^sdk\/(interpreter|workflow)\/|^src\/host\/worker\/|^python\/(slct\/_workflows\/|tests\/test_workflow)|^tools\/ledger\/python\/|^test\/(raft|host|sdk\/(interpreter|workflow|features|life|examples))\//;
+  /\/ai[/._-]|chat|agent|^raft|^sdk\/(interpreter|workflow)\/|^src\/host\/worker\/|^python\/(slct\/(_workflows\/|openai)|tests\/test_workflow)|^tools\/ledger\/python\/|^test\/(raft|host|sdk\/(interpreter|workflow|features|life|examples))\//;
 
 const oldWords: readonly OldWord[] = [
   { word: /\bhand(ed|s|ing)?( it| them)?[ -]?outs?\b/, say: "delivery, deliver" },
@@ -34,6 +34,7 @@ const oldWords: readonly OldWord[] = [
   {
     word: /\bletters?\b/,
     say: "signal",
+    within: aboutRuns,
     unless: /(capital|small|ascii|first|one|case|drive|dead) letters?|letters?(,| and| or) (a )?digits?/g,
   },
   {
