@@ -16,7 +16,10 @@ import { moveOf } from "./since.js";
 /** A timer is set when its commit is stored, so it is due a little later than the worker has noted. */
 const toleranceMs = 5000;
 
-/** Whether `cases` are those that the run has recorded for the select `op`, and more. Only a new version may begin with that. */
+/**
+ * Whether `cases` are those that the run has recorded for the select `op`, and more. A run may begin to add cases only
+ * while it moves to a new version.
+ */
 export function addsCases(run: Run, op: string, cases: readonly CaseBody[]): boolean {
   if (!run.durable.addsCases && moveOf(run) === undefined) return false;
   const entry = run.journal.get(op);
@@ -26,7 +29,7 @@ export function addsCases(run: Run, op: string, cases: readonly CaseBody[]): boo
   return fits;
 }
 
-/** The select that replaces the one which the state has. */
+/** Changes `open`, which replaces a stored select with fewer cases, so that its timers keep their stored times. */
 export function withOldTimers(run: Run, open: OpenSelect): void {
   const heirs = openHeirs(run, open.op, open.cases) ?? [];
   const old = storedCases(run, open.op);
@@ -53,14 +56,18 @@ export function decidesAgain(run: Run, { Select, Op }: ResultOut): boolean {
   return true;
 }
 
-/** The result as the open select of the code knows it. */
+/**
+ * Gives the result the position that its case has in the code's select, which may have more cases than the stored one.
+ */
 export function resultForCode({ open }: Run, result: ResultOut): ResultOut {
   const select = open.get(result.Select);
   const Case = select?.kind === "select" ? select.heirs?.[result.Case] : undefined;
   return Case === undefined ? result : { ...result, Case };
 }
 
-/** The entry as the open select of the code knows it. */
+/**
+ * Gives the entry the position that its case has in the code's select, which may have more cases than the recorded one.
+ */
 export function entryForCode({ open }: Run, entry: JournalEntry): JournalEntry {
   const select = open.get(entry.op);
   const heir = select?.kind === "select" && select.is !== entry.is ? firedHeir(entry, select.cases) : undefined;
@@ -71,7 +78,10 @@ function storedCases({ origin }: Run, op: string) {
   return origin.selects?.find(({ ID }) => ID === op)?.Cases ?? [];
 }
 
-/** The new position of each case of the open select `op`. */
+/**
+ * For each stored case of the open select `op`, its position in `cases` (its heir). Undefined unless `cases` has all of
+ * them, and more.
+ */
 function openHeirs(run: Run, op: string, cases: readonly CaseBody[]): number[] | undefined {
   const old = storedCases(run, op);
   const heirs = old.map(({ At }, at) => heirOf(old, at, cases, { sinceMs: run.notes.openedAt.get(op), dueMs: At }));
@@ -79,7 +89,7 @@ function openHeirs(run: Run, op: string, cases: readonly CaseBody[]): number[] |
   return isWhole && old.length > 0 && cases.length > old.length ? heirs : undefined;
 }
 
-/** The new position of the case that has fired. */
+/** The position in `cases` of the case that has fired. Undefined unless `cases` has all recorded cases, and more. */
 function firedHeir(entry: JournalEntry, cases: readonly CaseBody[]): number | undefined {
   const wait = readAs(entry, "wait");
   const recorded = parseLabel(entry.is);
@@ -89,7 +99,10 @@ function firedHeir(entry: JournalEntry, cases: readonly CaseBody[]): number | un
   return hasAll ? heirOf(old, wait.case, cases, { sinceMs: entry.t, dueMs: wait.firedAt }) : undefined;
 }
 
-/** Cases with the same label keep their order. If a timer has been added, only its time tells the old one from it. */
+/**
+ * The position in `cases` of the case `old[at]`. Cases with the same label keep their order. If the code has added a
+ * timer, only its due time tells the old timer from the new one.
+ */
 function heirOf(
   old: readonly CaseShape[],
   at: number,

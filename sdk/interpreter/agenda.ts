@@ -1,7 +1,8 @@
 /**
  * Decides what the code of a run gets next: first the entries of its journal, then new results, one in each turn.
  *
- * When the code has thrown, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
+ * When the code has thrown, its other branches stop, and the running steps are aborted and awaited. Then the
+ * compensations begin.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
@@ -60,17 +61,20 @@ import { settleHeldValues, watchVars } from "./unused.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
-  /** Call the function of the process. */
+  /** Call the main function of the workflow. */
   | { readonly kind: "start" }
   | { readonly kind: "answer"; readonly answer: OperationAnswer }
-  /** Abort these signals. Their listeners are code of the run, so only then `interrupt` its waits. */
+  /**
+   * Abort the signals of these cancellations, and then call `interrupt`. The order matters, because the listeners of a
+   * signal are code of the run.
+   */
   | { readonly kind: "cancel"; readonly error: Error; readonly aborted: readonly Cancellation[] }
   /** Call the functions of `p.defer`. */
   | { readonly kind: "undo" }
   /** Break the run, with a message that says where its code is. */
   | { readonly kind: "mismatch"; readonly mismatch: Mismatch };
 
-/** The next turn. To be called when the last one is over; undefined if the code has got all that there is. */
+/** Gives the next turn, or undefined if the code has got all that there is. Call it when the last turn is over. */
 export function takeTurn(run: Run): Turn | undefined {
   for (;;) {
     if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginCompensation(run);
@@ -85,11 +89,14 @@ export function takeTurn(run: Run): Turn | undefined {
 
 export interface Delivery {
   readonly results: readonly ResultOut[];
-  /** They came with the state, and not while this worker held it. */
+  /** The results came with the delivery of the state, and not while this worker held it. */
   readonly isDelivered?: boolean;
-  /** A worker had them before, and has left without a record. Each step that it could begin has lost an attempt. */
+  /**
+   * Another worker had these results, and has left without a record. So each step that it could begin has lost an
+   * attempt.
+   */
   readonly isRepeated?: boolean;
-  /** Why it has left, if it has not died. */
+  /** Why that worker has left, if it has not died. */
   readonly why?: string | undefined;
 }
 
@@ -132,7 +139,7 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
     }
     case "stepEnded":
       return endStep(run, task.entry);
-    // What an earlier version has received, and the code now asks for.
+    // The code may now ask for a value that an earlier version, or a stopped branch, has received.
     case "takeover": {
       if (run.code.heldValues.size > 0) settleHeldValues(run);
       const result =
@@ -143,7 +150,7 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
       run.code.agenda.unshift(task);
       return record(run, result);
     }
-    // The worker that died could begin steps wherever it had nothing to store.
+    // The worker that died could begin steps wherever it had nothing to store, so these steps are suspects.
     case "suspect":
       if (!hasChanges(run)) for (const step of startableSteps(run)) if (isUnfinished(run, step)) task.steps.add(step);
       return undefined;
@@ -185,7 +192,10 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   return isAnswer(run, entry) ? give(run, entry) : undefined;
 }
 
-/** Whether a worker has stored all that the code did with its last result. A portion may end within the turn of its last wait. */
+/**
+ * Whether a worker has stored all that the code did with its last result. A partial commit may end in the middle of the
+ * turn that follows its last wait.
+ */
 export function isTurnStored(run: Run): boolean {
   if (isRecorded(run)) return true;
   const [task] = run.code.agenda;
@@ -202,7 +212,10 @@ export function* comingEntries(run: Run): Iterable<JournalEntry> {
   for (let at = task?.kind === "replay" ? task.at : end; at < end; at++) yield data.journal[at] as JournalEntry;
 }
 
-/** Whether the code waits for such an entry. It gets the others at once, when it asks for their operations. */
+/**
+ * Whether the code gets this entry in a turn of its own. It gets all other entries at once, when it asks for their
+ * operations.
+ */
 function isAnswer(run: Run, entry: JournalEntry): boolean {
   switch (readEntry(entry).kind) {
     case "wait":
@@ -212,12 +225,14 @@ function isAnswer(run: Run, entry: JournalEntry): boolean {
     case "effect":
     case "mark":
     case "left":
-      // A compensation that is put off waits for its mark.
+      // A postponed compensation waits for its mark: see compensation.ts.
       return run.open.has(entry.op);
   }
 }
 
-/** New code must not go on where the run has begun to undo its work, and must not end without a compensation that it owes. */
+/**
+ * New code must not continue where the run has begun its compensations, and must not end without one that has failed.
+ */
 function skippedCompensation(run: Run, at: number): Mismatch | undefined {
   if (brokenBy(run)) return undefined;
   const { journal } = run.origin.data;
@@ -235,7 +250,7 @@ function unaskedSelect(run: Run): Turn | undefined {
   for (const [id, recorded] of run.selects.registered) {
     if (readPlaceName(id) !== undefined) continue;
     const op = readRetrySelect(id)?.op ?? id;
-    // A select can be in the journal and in the state: the journal was stored while the lock was kept.
+    // A select can be both in the journal and in the state, because a checkpoint does not remove its result.
     if (open.has(id) || open.get(op)?.kind === "step" || journal.get(op) !== undefined) continue;
     if (![startSelect, cancelSelect, prioritySelect].includes(id) && !journal.isPast(id, run.durable.loops))
       return { kind: "mismatch", mismatch: { op: id, recorded } };
@@ -251,7 +266,7 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
     run.unstored.handled.add(Select);
     if (Op === caseOps.recv || thrownBy(run)) takeover.keep(result);
   } else if (isOver(run)) {
-    // The run has ended without this result. A signal in it is unread.
+    // The run has ended without this result. If that is a signal, the run keeps it to show it as unread.
     const isNew =
       run.selects.registered.delete(Select) &&
       journal.get(Select) === undefined &&
@@ -261,7 +276,10 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
   return undefined;
 }
 
-/** A value was handed over for a select that is withdrawn, and it matters: the code may receive it later, or a retry may follow. */
+/**
+ * Whether a withdrawn select has sent or received a value that the run must keep, because the code may receive it
+ * later, or a retry may follow.
+ */
 export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boolean {
   if (!run.unstored.cancels.has(Select) || run.unstored.handled.has(Select) || !Ok || Op > 2) return false;
   if (thrownBy(run) !== undefined && !isCancelled(run)) return true;
@@ -269,7 +287,7 @@ export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boole
   return Op === caseOps.recv && (!isPrivateTo(run.origin.id, String(Chan)) || run.unstored.interrupted.has(Select));
 }
 
-/** Makes an entry of a result, unless the journal has one or the code no longer waits for it. */
+/** Turns a result into an entry of the journal, unless the journal has one or the code no longer waits for it. */
 function record(run: Run, result: ResultOut): Turn | undefined {
   const { Select: op } = result;
   const { journal } = run;
@@ -302,7 +320,7 @@ function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
   return give(run, entry);
 }
 
-/** The turn for an entry. It is the same for a new entry and in a replay. */
+/** Begins the turn in which the code gets this entry. A new entry and a replayed one take the same path. */
 function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
@@ -332,7 +350,7 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
   return { kind: "cancel", error, aborted };
 }
 
-/** Nothing else runs any more. */
+/** Begins the compensations. All other branches of the failed run have stopped. */
 function beginCompensation(run: Run): Turn {
   const wentOn = run.ending.endedAfterFailure.length > 0 && { wentOn: [...run.ending.endedAfterFailure] };
   const compensates = run.ending.compensatedChildren.size > 0 && { undoes: [...run.ending.compensatedChildren] };

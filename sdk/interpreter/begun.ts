@@ -2,7 +2,7 @@
  * Keeps the idempotency key of a step that may have begun. The key follows from the operation, so other code at that operation
  * would take it, and the step would run again with a new one. The journal cannot tell: a step begins without a commit.
  *
- * So something else says what may have begun, and new code must fit that like a journal:
+ * So another record says which steps may have begun, and new code must fit that record as it must fit the journal:
  *
  * | the step begins                       | its record                                                             |
  * | ------------------------------------- | ---------------------------------------------------------------------- |
@@ -19,12 +19,12 @@ import { begunOf } from "./notes.js";
 import type { Named, OpenStep } from "./open.js";
 import type { MayHaveBegun, Origin, Run } from "./run.js";
 
-/** The place of an operation in the code: its name without the numbers of iterations. */
+/** The position of an operation in the code, which is its name without the numbers of iterations. */
 function placeOf(op: string): string {
   return op.replace(/@\d+/g, "@");
 }
 
-/** An item of `next`. */
+/** How `next` in the data of a run names this step. */
 export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {
   return `${placeOf(op)} ${is}`;
 }
@@ -36,7 +36,7 @@ export function needsRecord(run: Run, step: OpenStep): boolean {
     origin,
   } = run;
   const { begun = [], next = [], journal } = data;
-  // The code of a task is its one step.
+  // A task has only one step, so no other code could take its key.
   if (origin.workflow.task || (journal.length === 0 && !origin.workflow.eager)) return false;
   if (run.durable.retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op))
     return false;
@@ -55,7 +55,10 @@ function hiddenLabel({ seed }: Pick<StoredData, "seed">, is: string): string {
   return fingerprint(`${seed} ${is}`);
 }
 
-/** @param isSuspect the run moves to a new version, and a worker of the old one has died with it */
+/**
+ * Collects the steps that may have begun, from the data of a run and the details of its last lease.
+ * @param isSuspect the run moves to a new version, and a worker of the old version has died with it
+ */
 export function mayHaveBegun(data: StoredData, details: unknown, isSuspect: boolean): MayHaveBegun {
   const { hidden, begun = hidden } = (details ?? {}) as LeaseDetails;
   const all: readonly LeaseStep[] = begun instanceof Array ? begun : [];
@@ -73,9 +76,10 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
     if ("is" in step) return step.is === is ? undefined : step.is;
     return step.hidden === hiddenLabel(run.data, is) ? undefined : hiddenStep;
   }
-  // Only what follows from the results that the dead worker had.
+  // `next` is only about the steps that follow from the results which the dead worker had.
   const isOpenQuestion = next.length > 0 && !run.isReplay && run.commits.turns === run.origin.data.turn;
-  // Branches share their places, as the handlers of an object do. Such code is only kept from giving the key to another step.
+  // Different paths through such code share their positions, as the handlers of an object do. So it is only kept from
+  // giving the key to another step.
   const { eager, keepsOlderWays } = run.origin.workflow;
   if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
   const prefix = `${placeOf(op)} `;
@@ -83,7 +87,7 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   return labels.includes(is) ? undefined : labels[0];
 }
 
-/** A step that has begun, and that the code has not asked for although it has had all its results. */
+/** Finds a step that has begun, and that the code has not asked for although it has had all its results. */
 export function unaskedStep(run: Run): { op: string; recorded: string } | undefined {
   const {
     mayHaveBegun: { steps },

@@ -2,8 +2,9 @@
  * Ends a run that is cancelled or has timed out, and whose code is broken. Another pause would last for ever, because a run is
  * interrupted only once.
  *
- * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may have had
- * something to undo, the run owes that, and a retry with corrected code does it.
+ * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may
+ * have registered a compensation, the run ends as one with a failed compensation. A retry with corrected code then
+ * executes it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -20,17 +21,17 @@ import { isBuiltIn, type Run } from "./run.js";
 
 /** The data and results from which a worker ends a run whose code it cannot execute. */
 export interface Wreck {
-  /** Its journal lacks `added`. It may lack more if that is stored apart. */
+  /** The journal in this data lacks `added`. If the journal is stored apart from `Data`, it may lack more. */
   readonly data: RunningData;
   readonly added: readonly JournalEntry[];
-  /** The results that the state has for it. */
+  /** The results that the state has for the run. */
   readonly results: readonly ResultOut[];
-  /** The IDs of its selects. */
+  /** The IDs of the state's selects. */
   readonly selects: readonly string[];
   readonly mayOwe: boolean;
 }
 
-/** Undefined for an object and its messages, which have their own way to end. */
+/** The wreck of a run whose code has broken. Undefined for an object and its messages, which end in their own way. */
 export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
   const { origin, phase, stored, unstored } = run;
   if (isBuiltIn(origin.workflow) && !origin.workflow.task) return undefined;
@@ -44,7 +45,10 @@ export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
   return { data, added, results: unstored.results, selects: [...stored.registered.keys()], mayOwe };
 }
 
-/** Of a run whose code could not begin, for example because the key of a limit or `migrate` has thrown. */
+/**
+ * The wreck of a run whose code could not begin, for example because `migrate` or the key function of a limit has
+ * thrown.
+ */
 export function wreckOfStored(data: RunningData, { results, selects }: Pick<Wreck, "results" | "selects">): Wreck {
   const values = results.filter(({ Op, Ok }) => Op === caseOps.recv && Ok);
   const hasBegun = factsOf(data).isApart === true || data.journal.some(({ op }) => op !== startSelect);
@@ -53,6 +57,7 @@ export function wreckOfStored(data: RunningData, { results, selects }: Pick<Wrec
 }
 
 /**
+ * Builds the request that ends the run.
  * @param cause why the code is broken
  * @param keepsRun false if the service has refused the end with the run in it
  * @returns undefined unless the run is interrupted
@@ -68,7 +73,8 @@ export function brokenEndOf(
   const recorded = journal.find(({ op }) => op === cancelSelect);
   const entry = recorded ?? (fresh && { ...entryOf(fresh, cancelSelect), kept: true as const });
   const interruption = readAs(entry, "wait");
-  // The retry of a debt replays the old interruption. It waits for corrected code until it gets one of its own.
+  // The retry of a failed compensation replays the old interruption. That must not end it: it waits for corrected code,
+  // or for a new interruption.
   if (entry === undefined || interruption === undefined || (data.retried?.isOwed && !fresh)) return undefined;
 
   const hasFailed = journal.some(({ op }) => op === marks.failed);

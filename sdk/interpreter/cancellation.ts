@@ -1,31 +1,38 @@
 /**
- * What interrupts a process, or a `p.scope` in it, once: a cancellation, or the end of its time.
+ * A cancellation or a timeout interrupts a run, or a `p.scope` in it, once.
  *
- * Each thread is told once: at its open wait, or else at its next wait or step. After that it can wait again, to clean up.
+ * Each branch is told once: at its open wait, or else at its next wait or step. After that it can wait again, to clean
+ * up.
  */
 
-/** The main function of a process, or what `p.go` or `p.scope` has started. */
+/** The main function of a workflow, or the code that `p.go` or `p.scope` has started. */
 export interface Branch {
   readonly cancellation: Cancellation;
-  /** It knows of the cancellation, or began after it. */
+  /** The branch has been told of the cancellation, or began after it. */
   knowsOfEnd: boolean;
 }
 
 export class Cancellation {
-  /** Set when it has begun. */
+  /** The error that the code gets. It is set when the cancellation begins. */
   reason: Error | undefined;
-  /** Scopes that are interrupted together with this one. */
+  /** The cancellations of the inner scopes, which begin together with this one. */
   readonly #parts = new Set<Cancellation>();
-  /** Threads that do not wait are told later. Not always: see earlier.ts. */
+  /**
+   * A branch that does not wait right now is told at its next operation. This is false for hosted code, which
+   * interrupts itself, and for a stored cancellation without `isToldLater`.
+   */
   tellsLater = false;
-  /** Its threads go on until they end, also if the process fails. */
+  /** The branches of this scope continue to their end, even if the run fails. */
   readonly isProtected: boolean;
 
   constructor(isProtected = false) {
     this.isProtected = isProtected;
   }
 
-  /** For a scope. One that begins after the cancellation cleans up, so nothing interrupts it but the end of its time. */
+  /**
+   * Makes the cancellation of an inner scope. A scope that begins after this cancellation is there to clean up, so only
+   * its own timeout interrupts it.
+   */
   part(ignores: boolean): Cancellation {
     const isApart = ignores || this.reason !== undefined;
     const part = new Cancellation(isApart || this.isProtected);
@@ -37,7 +44,10 @@ export class Cancellation {
     this.#parts.delete(part);
   }
 
-  /** @returns those that have begun with it: itself and its parts, the outer ones first */
+  /**
+   * Begins the cancellation, unless it has begun already.
+   * @returns this cancellation and those of its inner scopes that begin with it, the outer ones first
+   */
   begin(reason: Error, tellsLater: boolean): Cancellation[] {
     if (this.reason) return [];
     this.reason = reason;
@@ -54,7 +64,7 @@ export class Cancellation {
   }
 }
 
-/** The code of a thread has seen that its signal is aborted, or has got an error that says so. */
+/** Notes that a branch has seen that its signal is aborted, or has got an error that says so. It is not told again. */
 export function notice(branch: Branch, { reason }: Cancellation): void {
   if (reason !== undefined && reason === branch.cancellation.reason) branch.knowsOfEnd = true;
 }

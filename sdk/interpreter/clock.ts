@@ -7,8 +7,8 @@
  * | the end of a step    | the time of that end          | then                        |
  * | the point of a reset | the time of that repair       | then                        |
  *
- * The time of a select must not depend on the worker, because a step can begin with it before anything is stored. Workers up to
- * 0.4 have noted nothing. Their code has seen the time of the last select, and so does its replay.
+ * The time of a select must not depend on the worker, because a step can begin with it before anything is stored. An
+ * entry without a noted time gets the time of the last select: see earlier/replay.ts.
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../runs/format/run.js";
@@ -18,7 +18,9 @@ import { begunNow, type Scope, type TurnTime } from "./scope.js";
 
 /** A worker that gets a result within this time does not note when it has got it. */
 const promptMsMax = 1000;
-/** A hand-out can be so old when its worker reads it. A larger difference means that the clock of the worker is ahead. */
+/**
+ * A delivery can be this old when its worker reads it. A larger difference means that the clock of the worker is ahead.
+ */
 const deliveryAgeMsMax = 5000;
 
 /** What a worker must add to its own clock to get the time of the log. */
@@ -27,7 +29,10 @@ export function skewOf({ deliveredMs, ownMs }: { readonly deliveredMs: number; r
   return ageMs >= 0 && ageMs <= deliveryAgeMsMax ? 0 : Math.round(-ageMs);
 }
 
-/** The note for an entry that the code gets for the first time. A task has no code that could read the clock. */
+/**
+ * The time to note in an entry that the code gets for the first time. A task needs none, because it has no code that
+ * could read the clock.
+ */
 export function newMoment(run: Run, entry: JournalEntry): Moment {
   const { origin } = run;
   const { clock } = run.code;
@@ -46,7 +51,10 @@ export function clockAfter({ latestMs, waitedMs }: Clock, entry: JournalEntry, l
   return { turn: seen === undefined ? { now } : { now, seen }, latestMs: Math.max(latestMs, now), waitedMs: waited };
 }
 
-/** A replay lacks the selects of finished iterations. */
+/**
+ * When the innermost iteration around `op` began. A replay needs that, because it lacks the selects of finished
+ * iterations.
+ */
 function beginOfIterations(op: string, loops: DurableState["loops"]): number {
   let latest = 0;
   for (const [loop, { now = 0 }] of loops) if (op.startsWith(`${loop}@`)) latest = Math.max(latest, now);
@@ -58,7 +66,7 @@ export function timeOf(run: Run, scope: Scope): TurnTime {
   return begunNow(run.code, run.code.entering ?? scope)?.time ?? run.code.clock.turn;
 }
 
-/** The time with which the stored iteration of `loop` has begun. Workers up to 0.4 have left only the timeline. */
+/** Gives the time with which the stored iteration of `loop` has begun, and moves the clock of the run there. */
 export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
   const frame = run.durable.loops.get(loop) as LoopFrame;
   const finished = frame.now === undefined ? (run.notes.past?.entries ?? []) : [];
@@ -69,7 +77,10 @@ export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
   return seen === undefined ? { now } : { now, seen };
 }
 
-/** `p.now()`. If a worker of 0.4 would give the code another time, it must not get the run. */
+/**
+ * The value of `p.now()`. Older workers always give the time of the last select, so they must not get a run that has
+ * seen another time.
+ */
 export function readClock(run: Run, scope: Scope): number {
   const { now } = timeOf(run, scope);
   if (now !== run.code.clock.waitedMs && !run.origin.workflow.ignoresEpochs) excludeOlderWorkers(run);

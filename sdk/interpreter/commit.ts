@@ -33,7 +33,7 @@ import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
 import { announcementOf, atMostOnce, startableSteps } from "./steps.js";
 import { isMessage } from "../../protocol/names.js";
 
-/** What steps have published, and the lengths of the streams with it. */
+/** The values that steps have published, and the lengths that the streams have with them. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | "publishing"> {
   readonly published: Published;
 }
@@ -41,7 +41,7 @@ export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | 
 /** What a commit takes from outside the run. */
 export interface CommitInput extends Setting {
   readonly outgoing: Outgoing;
-  /** As `takeReady` says. */
+  /** True for a checkpoint, and false for the final commit. `takeReady` decides that. */
   readonly keepsLock: boolean;
 }
 
@@ -50,13 +50,19 @@ export interface Commit extends Draft {
 }
 
 interface Draft extends Content, Partial<Relabelled> {
-  /** A call that would wait for ever. The code must run again, with its refusal. */
+  /** A call that would wait for ever. The code must execute again, and get an error at that call. */
   readonly deadlock?: Deadlock;
-  /** If the service refuses it for good, the run fails. Other runs are paused until an operator resumes them. */
+  /**
+   * If the service refuses the commit for good, the run fails. Without this flag it is paused until an operator resumes
+   * it.
+   */
   readonly mustEnd: boolean;
 }
 
-/** Whether something has happened that a step must not run ahead of. A result alone is not: the state still has it. */
+/**
+ * Whether something has happened that must be stored before a step begins. The result of a select does not count,
+ * because the state still has it.
+ */
 export function hasChanges(run: Run): boolean {
   const { mustCommit, ended, effects, cancels, bound } = run.unstored;
   return (
@@ -67,7 +73,8 @@ export function hasChanges(run: Run): boolean {
 }
 
 /**
- * Changes nothing: the input `stored` does, when the service has it.
+ * Builds the next commit, and leaves the run as it is. The input `stored` changes the run when the service has the
+ * commit.
  * @throws SlctError `not_durable`, `too_large`
  */
 export function commitOf(run: Run, input: CommitInput): Commit {
@@ -81,13 +88,14 @@ export function commitOf(run: Run, input: CommitInput): Commit {
   if (stored) Object.assign(draft, { spilled: stored });
   if (run.origin.workflow.labels && input.labels && !partialCommit) Object.assign(draft, relabel(run, input.labels));
   const request = requestOf(run.origin.id, draft, input);
-  // The end of a state gives back all its places.
+  // The end of a state frees all its places, so the request need not name them.
   if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
   return Object.assign(draft, { request });
 }
 
 /**
- * Whether the next commit would use what came with cluster version 2: the journal of the state, or a label.
+ * Whether the next commit would use the journal of the state or a label. A cluster may lack both: see
+ * worker/earlier/journals.ts.
  * @param labels as {@link Setting} has them
  */
 export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
@@ -95,12 +103,15 @@ export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
   return needsJournal(run) || (labels === undefined && hasLabel);
 }
 
-/** A compensation has failed, or a retry has not finished it yet. */
+/** Whether a compensation has failed, or a retry has not finished it yet. */
 function isOwing(run: Run): boolean {
   return run.ending.owed !== undefined || run.data.retried?.isOwed === true;
 }
 
-/** A node that terminates an open run cannot look behind its codec, so the label must tell it of the debt. */
+/**
+ * A node that terminates an open run cannot read data behind a codec, so a label must tell it of the failed
+ * compensation.
+ */
 function showsDebt(run: Run, { data }: Draft, { hasDebts = false, isEncoded = false }: Setting): boolean {
   return hasDebts && isEncoded && isOwing(run) && !("result" in data);
 }
@@ -123,12 +134,17 @@ export function needsJournal(run: Run): boolean {
   return maySpill(run) && !isOver(run) && hasLargeValue(parts);
 }
 
-/** A node reads the input of a task from its data. A task and a message have few commits. */
+/**
+ * A task and a message keep their values in `Data`. A node reads the input of a task there, and both have few commits.
+ */
 function maySpill({ origin }: Run): boolean {
   return !origin.workflow.task && !isMessage(origin.id);
 }
 
-/** A failed run has its values in its data, so that a client of 0.2.0 can retry it. */
+/**
+ * Moves the large values of a commit into the journal: see spill.ts. A run that can be retried keeps its values in its
+ * data, because not every client reads them from the journal.
+ */
 function spilledOf(run: Run, { data, journal }: Draft, entries: readonly JournalEntry[]): Draft["spilled"] {
   const { spill = noSpill } = run.stored;
   if (journal === undefined || !maySpill(run)) return undefined;
@@ -140,14 +156,14 @@ function spilledOf(run: Run, { data, journal }: Draft, entries: readonly Journal
   return { ...stored, data: { ...data, ran: stored.data } };
 }
 
-/** The commit of all that is not stored. */
+/** The draft of a commit that stores all remaining changes. */
 function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   const { unstored } = run;
   const journal = run.journal.change;
   const text = textOf(run.vars);
   const effects = [...unstored.effects.values()];
   const common = {
-    // After a put-back no step runs.
+    // No step runs after the final commit, so none must be announced.
     begun: keepsLock ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
     mark: markOf(run),
     ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
@@ -192,7 +208,10 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
 /** The most steps that a commit names in `next`. */
 const nextMax = 8;
 
-/** Steps that the run has had already cannot come again. */
+/**
+ * The steps that are expected to begin right after the open waits: see begun.ts. A step that the run has had already
+ * cannot come again.
+ */
 function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningData, "next"> | undefined {
   const known = [...(run.origin.firstSteps ?? [])].filter((one) => !run.journal.get(one.slice(0, one.indexOf(" "))));
   const waits = keepsLock
@@ -203,7 +222,7 @@ function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningDa
   return next.length > 0 ? { next } : undefined;
 }
 
-/** It adds no select, and leaves the variables to the last commit. */
+/** The draft of a partial commit. It adds no select, and leaves the variables to the last commit. */
 function partialCommitCommit(run: Run, partialCommit: PartialCommit, outgoing: Outgoing): Draft {
   const before = run.stored.data;
   const { journal } = partialCommit.data;
@@ -237,12 +256,15 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
   return Object.assign(data, streams && { streams, lastAttempt }, publishing && { publishing });
 }
 
-/** What the end keeps for a retry, or only for the timeline. Older clients retry only what is in `run`. */
+/**
+ * What the end of a run keeps of its data: for a retry, or only for the timeline. Some clients retry whatever has
+ * `run`, so only a run that may be retried uses that field.
+ */
 function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
   const { origin, data } = run;
   const { keeps } = run.ending;
   const mayRetry = (hasFailed(run) || run.ending.owed !== undefined) && canBeRetried(run);
-  // A retry of its caller lets a cancelled child continue.
+  // A cancelled child keeps its data, because a retry of its caller lets it continue.
   const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.workflow.task);
   if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
@@ -265,7 +287,7 @@ function hasCompensated(run: Run): boolean {
   return run.ending.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
 }
 
-/** An object and its messages cannot. */
+/** An object and its messages cannot be retried, and neither can code that compensates by itself. */
 function canBeRetried(run: Run): boolean {
   const { origin } = run;
   return run.ending.keeps === "all" && (!isBuiltIn(origin.workflow) || origin.workflow.task === true);

@@ -1,9 +1,10 @@
 /**
- * The compensations of a run that has failed. They have their turns one after the other, and each turn has a number, its slot.
+ * The compensations of a run that has failed. They have their turns one after the other, and each turn has a number.
  *
- * One that fails leaves a mark in the journal. A retry removes its failure (runs/format/owed.ts) and flags the mark. The replay then
- * puts that compensation off at its mark, where it waits for what had failed, and the later ones get their recorded results
- * under their old operations. At the end it has another slot, in which it continues. So nothing that has finished runs again.
+ * A compensation that fails leaves a mark in the journal. A retry removes its failure (runs/format/owed.ts) and flags
+ * the mark. The replay then postpones that compensation at its mark, where it waits for the operation that had failed.
+ * The later compensations get their recorded results under their old operations. At the end, the postponed one has
+ * another turn, in which it continues. So nothing that has finished executes again.
  */
 import { errorOf } from "../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../runs/format/owed.js";
@@ -16,9 +17,10 @@ import type { Run } from "./run.js";
 import type { Scope } from "./scope.js";
 
 /**
- * @param scope that of the `p.defer`
+ * Begins the turn of a compensation.
+ * @param scope the scope in which the code has called `p.defer`
  * @param waiting what {@link putOff} has given, if the compensation continues
- * @returns the wait for the mark at which it is put off, if a retry has flagged that
+ * @returns the wait for the mark at which the compensation is postponed, if a retry has flagged that mark
  */
 export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonly Open[]): OpenLoop | undefined {
   for (const open of waiting)
@@ -32,7 +34,10 @@ export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonl
   return mark?.again && { kind: "loop", op: mark.op, is: mark.is, branch: scope.branch };
 }
 
-/** The replay has reached the mark of this slot. @returns the operations that the compensation waits for */
+/**
+ * Postpones the current compensation, because the replay has reached its mark.
+ * @returns the operations that the compensation waits for
+ */
 export function putOff(run: Run, scope: Scope): readonly Open[] {
   const { asked = [], counts = {} } = run.ending.compensationTurn ?? {};
   const waiting = asked.flatMap((op) => run.open.get(op) ?? []);
@@ -40,12 +45,16 @@ export function putOff(run: Run, scope: Scope): readonly Open[] {
     run.open.delete(open.op);
     run.code.stopped.set(open.op, open);
   }
-  // It may have asked for more after its failure, for example in a `catch`.
+  // The compensation may have asked for more operations after its failure, for example in a `catch`. Their numbers stay
+  // taken.
   for (const one of withAncestors(scope)) one.count = counts[one.path] ?? one.count;
   return waiting;
 }
 
-/** @param thrown the operations that the error has come from, as far as that is known */
+/**
+ * Records that the current compensation has failed.
+ * @param thrown the operations that the error has come from, as far as that is known
+ */
 export function failSlot(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
   const { journal } = run;
   const { compensationTurn } = run.ending;

@@ -1,8 +1,9 @@
 /**
  * Completes a rewind: removes from the journal what followed from the failures that the client has removed.
  *
- * The code runs as a probe: without effects, and with no answer where it had failed. What it still asks for did not depend
- * on the failure, and stays. So finished work of other threads is not done again.
+ * The code executes as a probe: without effects, and with no answer where it had failed. The operations that it still
+ * asks for did not depend on the failure, so their entries stay. That way the finished work of other branches is not
+ * done again.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -18,7 +19,8 @@ import { brokenBy, type Origin, type Run } from "./run.js";
 
 /**
  * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency keys.
- * @param replayed the run with its whole journal, if that has no marks: it has added them
+ * @param replayed if the journal has no marks of failed compensations: the run after a whole replay, which has added
+ *   them
  */
 export function withGapsOfCompensations(
   given: RunningData,
@@ -47,7 +49,10 @@ export function withFittingJournal(run: Run, given: RunningData): RunningData | 
   return { ...withDropped(run, given, given.journal.slice(at)), journal: given.journal.slice(0, at) };
 }
 
-/** The data with what it needs if these entries leave its journal: their values return, and no other work gets their keys. */
+/**
+ * Prepares the data for the loss of these entries: their received values return to the run, and no other work gets
+ * their idempotency keys.
+ */
 export function withDropped(run: Run, data: RunningData, dropped: readonly JournalEntry[]): RunningData {
   return { ...data, ...keyOwnersOf(data, dropped), received: withReturned(run, data, dropped) };
 }
@@ -62,7 +67,7 @@ export function wantedChildren(run: Run): Child[] {
   const isCalled = (id: string) => calls.has(id) && !labels.has(labelOf({ kind: "close", chan: cancelChannel(id) }));
   const isWanted = (id: string) =>
     !(id in (data.gaps?.children ?? {})) && (run.code.ownedChildren.has(id) || isCalled(id));
-  // Workers up to 0.2 have not noted the IDs of their children.
+  // The probe tells the IDs of the children, because not every stored entry has one.
   const starts = kept.flatMap((entry) => {
     const child = run.probe?.spawned.get(entry.op);
     return child !== undefined && isWanted(child) && !isAwaited(run, kept, child) ? { ...entry, child } : [];
@@ -71,6 +76,7 @@ export function wantedChildren(run: Run): Child[] {
 }
 
 /**
+ * Removes the entries and loops that the probe has not asked for.
  * @param run a probe that fits its journal
  * @param decided tells for each of the {@link wantedChildren} whether it continues
  * @returns the data without `gaps`
@@ -95,7 +101,7 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   return {
     ...data,
     ...keyOwnersOf(data, dropped),
-    // Another send at that place has another value.
+    // The result of a send stays only if the code still asks for that send. Another send would have another value.
     received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
     // A reset has freed the places of the state.
     ...(data.takes && { takes: undefined }),
@@ -104,7 +110,10 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   };
 }
 
-/** Each commit repeats them. The first ones are those at which the code takes another way. */
+/**
+ * Each commit repeats `keyOwners`, so it must stay short. The first operations matter most, because the code takes
+ * another path there.
+ */
 const keyOwnersMax = 1000;
 
 /** A `catch` may have used the operations at which the code now does other work. The first owner of an operation keeps it. */
@@ -132,7 +141,7 @@ function isAwaited({ probe }: Run, entries: readonly JournalEntry[], id: string)
   });
 }
 
-/** The values that the code has still to get, with those of the entries and loops that are dropped. */
+/** The received values that the code has still to get, including those of the dropped entries and loops. */
 function withReturned(
   { origin }: Run,
   { seed, gaps, received = [] }: RunningData,

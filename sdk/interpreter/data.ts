@@ -1,5 +1,5 @@
 /**
- * The data of a run that goes on, as its next commit stores it.
+ * Builds the data of an open run, as its next commit stores it.
  */
 import { packRetries } from "../../runs/format/failed-steps.js";
 import { formatFor, readAs } from "../../runs/format/format.js";
@@ -77,7 +77,9 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   return Object.assign(format, headOf(run), rest);
 }
 
-/** A step whose timer has no room in the state yet stores when that is due. */
+/**
+ * The records of the failed steps. If the timer of a step has no room in the state yet, its record says when it is due.
+ */
 function* retriesOf(run: Run, added: readonly SelectBody[]): Iterable<[string, StepRetry]> {
   const ids = new Set(added.map(({ ID }) => ID));
   for (const [op, retry] of run.durable.retries) {

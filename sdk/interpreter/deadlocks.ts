@@ -1,7 +1,9 @@
 /**
- * Calls to an object that waits for the caller would wait for ever, because it handles no messages meanwhile.
+ * Finds deadlocks of calls. A call to an object that waits for the caller would wait for ever, because the object
+ * handles no messages meanwhile.
  *
- * An object counts as waiting if a select waits for nothing but the answer of its call. A call that nobody awaits holds up nobody.
+ * An object counts as waiting if one of its selects waits only for the result of its call. A call that nobody awaits
+ * blocks nobody.
  */
 import { resultChannel } from "../../protocol/frozen/names.js";
 import type { WrittenError } from "../../runs/format/run.js";
@@ -14,7 +16,7 @@ export interface Deadlock {
   readonly error: WrittenError;
 }
 
-/** @returns the effects as they are to be stored, or the first call that closes a circle */
+/** @returns the effects as they are to be stored, or the first call that would cause a deadlock */
 export function checkCalls(effects: readonly Effect[], calls: Iterable<OpenSelect>): readonly Effect[] | Deadlock {
   if (!effects.some((effect) => effect.kind === "spawn" && effect.spawn.data.callers)) return effects;
   const awaited = new Set(Array.from(calls, ({ cases }) => (cases.length === 1 ? cases[0]?.Chan : undefined)));

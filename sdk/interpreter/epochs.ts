@@ -1,8 +1,10 @@
 /**
- * Epochs. What the code makes after the point of a rewind is new: its random numbers, and the IDs of its promises.
+ * What the code makes after the point of a rewind must be new: its random numbers, and the IDs of its promises. So a
+ * rewind with new keys begins a new epoch.
  *
- * They depend on the epoch of the turn, which is that of the result with which the turn began. Each entry notes it, so a replay
- * of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration notes its epoch too.
+ * These values depend on the epoch of the turn, which is the epoch of the result that began the turn. Each entry notes
+ * it, so a replay of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration
+ * notes its epoch too.
  */
 import type { Epoch, RunningData } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./changes.js";
@@ -11,18 +13,18 @@ import { begunNow, type Scope } from "./scope.js";
 
 const firstEpoch: Epoch = {};
 
-/** The note for a result that the code gets for the first time. */
+/** The epoch to note in a result that the code gets for the first time. */
 export function newEpoch({ data: { retried }, origin }: Run): Epoch {
   if (!retried?.keys) return firstEpoch;
   return { epoch: retried.keys, ...(origin.workflow.ignoresEpochs && { keepsDraws: true }) };
 }
 
-/** The note of an entry or an iteration, without its other members. */
+/** The epoch that an entry or an iteration has noted, without its other fields. */
 export function epochIn({ epoch, keepsDraws }: Epoch): Epoch {
   return epoch === undefined ? firstEpoch : { epoch, ...(keepsDraws && { keepsDraws }) };
 }
 
-/** To be called when a turn begins with this entry. */
+/** Call this when a turn begins with the entry. */
 export function enterEpoch(run: Run, entry: Epoch): void {
   run.code.resultCount += 1;
   run.code.epoch = epochIn(entry);
@@ -33,7 +35,10 @@ export function epochOf(run: Run, scope: Scope): Epoch {
   return begunNow(run.code, scope)?.epoch ?? run.code.epoch;
 }
 
-/** The epoch for a value that depends on it. Workers up to 0.4 would make another one, so they must not get the run. */
+/**
+ * The epoch for a value that depends on it. Older workers know no epochs and would make another value, so they must not
+ * get the run.
+ */
 export function useEpoch(run: Run, scope: Scope): number {
   const epoch = drawingEpoch(epochOf(run, scope));
   if (epoch > 0) excludeOlderWorkers(run);

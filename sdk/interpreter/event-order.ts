@@ -24,7 +24,10 @@ import { sentAtOf } from "./takeover.js";
 /** A select that fires within this time may have found its case ready, so its time is not that of its event. */
 const promptMsMax = 1000;
 
-/** The results of one write have the same time. If an overdue timer is among them, they get the order of their events. */
+/**
+ * Sorts the results of a delivery. The results of one write have the same time, so if an overdue timer is among them,
+ * they are sorted by the times of their events.
+ */
 export function inEventOrder(run: Run, results: readonly ResultOut[]): readonly ResultOut[] {
   const isOverdue = (one: ResultOut) => one.Op === caseOps.time && dueAtOf(run, one) + promptMsMax < one.At;
   const eventAt = (one: ResultOut) => (one.Op === caseOps.time ? dueAtOf(run, one) : (sentAtOf(one) ?? one.At));
@@ -45,7 +48,7 @@ function dueAtOf({ open, origin }: Run, { Select, Case, At }: ResultOut): number
 
 /**
  * An inbox may have more signals that came before this timer, and only a stored receive can show that.
- * @param result one of the hand-out, because only then the put-back makes the ID of its select free
+ * @param result must have come with the delivery, because only then the final commit frees the ID of its select
  * @returns whether the result is dropped, so that the next commit sets the timer again with its old time
  */
 export function postponesTimer(run: Run, result: ResultOut): boolean {
@@ -90,8 +93,8 @@ function mayHaveGoneOn(run: Run): boolean {
 }
 
 /**
- * Whether a step or a branch among the cases of a select has ended after a deadline of that select. Workers up to 0.4 have let
- * it win, so its last entry notes the decision for a replay.
+ * Whether a step or a branch among the cases of a select has ended after a deadline of that select. Then the deadline
+ * wins. The last entry of the loser notes that, because the replay of an entry without the note lets the loser win.
  */
 export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: string; readonly is: string }): boolean {
   const dueAt = Math.min(...select.cases.flatMap(({ At }) => (At == null ? [] : instantMs(At))));
@@ -105,13 +108,16 @@ export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: str
   return true;
 }
 
-/** The branches that a `p.go` has started can continue after its end, so their entries say nothing about that. */
+/**
+ * Whether the entry is a result of this step or branch. The branches that a `p.go` has started can continue after its
+ * end, so their entries do not count.
+ */
 function isResultOf({ op, is }: { readonly op: string; readonly is: string }, entry: JournalEntry): boolean {
   const isInside = entry.op.startsWith(`${op}.`) && (is !== "go" || !entry.op.includes(".", op.length + 1));
   return (entry.op === op || isInside) && readAs(entry, "wait", "step") !== undefined;
 }
 
-/** Undefined if the entry does not tell when its event has happened. */
+/** When the event of this entry has happened. Undefined if the entry does not tell. */
 function eventAtOf(entry: JournalEntry): number | undefined {
   const firedAt = readAs(entry, "wait")?.firedAt;
   if (firedAt === undefined) return entry.now;

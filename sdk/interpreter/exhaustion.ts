@@ -1,8 +1,8 @@
 /**
  * The pause of a run whose step has used up its attempts, with `exhausted: "pause"`.
  *
- * No further step begins, and those that run come to their end. Then the worker pauses the state, and puts it back with a timer
- * that is due at once. So whatever ends the pause finds a step at the end of its backoff.
+ * No further step begins, and the running ones come to their end. Then the worker pauses the state, and commits it with
+ * a timer that is due at once. So after any end of the pause, the step is at the end of its backoff and begins.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -10,7 +10,10 @@ import { exhaustedReason } from "../../runs/format/pauses.js";
 import { retrySelect } from "../../runs/format/run.js";
 import type { Run } from "./run.js";
 
-/** Undefined if no step is exhausted. @param isEncoded a codec hides the names and errors of the steps from the nodes */
+/**
+ * The reason for the pause. Undefined if no step is exhausted.
+ * @param isEncoded a codec hides the names and errors of the steps from the nodes
+ */
 export function reasonToPause(run: Run, isEncoded: boolean): string | undefined {
   const [step] = run.open.exhausted;
   return step && exhaustedReason(step.op, isEncoded ? undefined : run.durable.retries.get(step.op));

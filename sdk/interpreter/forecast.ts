@@ -52,7 +52,10 @@ function repeatedSteps(journal: JournalView): Repeated[] {
   return [...repeated.values()];
 }
 
-/** Undefined unless the entry is a step, and only a few steps lie between it and a wait. */
+/**
+ * The number of operations from the last wait to this step. Undefined unless the entry is a step, and only a few steps
+ * lie between the two.
+ */
 function distanceFromWait(journal: JournalView, step: JournalEntry): number | undefined {
   let entry: JournalEntry | undefined = step;
   for (let distance = 1; distance <= distanceMax && readAs(entry, "step"); distance++) {
@@ -74,7 +77,7 @@ function shapeOf(text: string): string {
   return text.replace(numbers, "0");
 }
 
-/** The operation so many places later in the same scope. */
+/** The operation that comes `distance` numbers later in the same scope. */
 function moved(op: string, places: number): string {
   return op.replace(/\d+$/, (number) => String(Number(number) + places));
 }

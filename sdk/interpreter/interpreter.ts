@@ -34,32 +34,38 @@ import { forgetClosed } from "./notes.js";
 export type Input =
   // ---- from the worker
   | { readonly kind: "time"; readonly nowMs: number }
-  /** The state has so many selects, and so many of them have a result. */
+  /** The state was delivered with this number of selects, of which `results` have a result. */
   | { readonly kind: "handedOut"; readonly selects: number; readonly results: number; readonly skewMs?: number }
-  /** Results that the run has already are ignored. */
+  /** Selects have fired. The run ignores the results that it has already. */
   | ({ readonly kind: "results" } & Delivery)
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
   | { readonly kind: "stored"; readonly commit: Commit }
-  /** The worker has paused the state for its exhausted steps. Their next attempts are due so long after the put-back. */
+  /**
+   * The worker has paused the state for its exhausted steps. Their next attempts are due `afterMs` after the final
+   * commit.
+   */
   | { readonly kind: "paused"; readonly afterMs: number }
   /** A select that the commit withdraws has a result, and stays in the state. */
   | { readonly kind: "keepSelect" }
   /** The request of a commit has failed. */
   | { readonly kind: "notStored"; readonly error: unknown }
-  /** The cluster has journals, so this one leaves `Data` if it needs to. */
+  /** The cluster has journals, so the journal of this run may leave `Data` if it needs to. */
   | { readonly kind: "hasJournals" }
   /** The worker has stored bytes or a reference for the run. */
   | { readonly kind: "hasNewForm" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
-  /** The service has refused the end of the run with a larger entry of this operation. */
+  /** The service has refused the end of the run for its size. This smaller entry replaces the one of its operation. */
   | { readonly kind: "keepLess"; readonly entry: JournalEntry }
-  /** The service has refused a portion, and may take all changes together. */
+  /** The service has refused a partial commit, and may accept all changes in one commit. */
   | { readonly kind: "joinPortions" }
   /** The worker has read a child that the run is about to cancel. With `isForeign`, another run has started it. */
   | { readonly kind: "childSeen"; readonly id: string; readonly isForeign: boolean }
   // ---- from the code
-  /** A schema has accepted the input of the run, or the message that `op` has received. It may have changed it. */
+  /**
+   * A schema has accepted the input of the run, or the message that `op` has received. `input` is set if the schema has
+   * changed it.
+   */
   | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
   /** Code in another program has checked a value, and another worker could come to another verdict. */
   | { readonly kind: "checked" }
@@ -67,9 +73,11 @@ export type Input =
   | { readonly kind: "threw"; readonly isMain: boolean; readonly message: string; readonly causes: readonly string[] }
   | { readonly kind: "ended"; readonly outcome: Completion }
   | { readonly kind: "broken"; readonly error: SlctError }
-  /** Code that undoes its work in its own way has failed to. */
+  /** Code that compensates by itself has failed to compensate. */
   | { readonly kind: "owed"; readonly error: WrittenError }
-  /** The code has called `p.defer`, was told that a value cannot be stored, or has given up being retried. */
+  /**
+   * The code has called `p.defer`, was told that a value cannot be stored, or has said that its run cannot be retried.
+   */
   | { readonly kind: "deferred" | "valueRefused" | "noRetry" };
 
 export function step(run: Run, input: Input): void {
@@ -109,7 +117,8 @@ export function step(run: Run, input: Input): void {
       if (!run.isReplay) noteDecision(run);
       return;
     case "threw":
-      // What the function has left behind, for example in Promise.all, does not know what the function knew.
+      // Code that the main function has left running, for example in `Promise.all`, has not been told of the
+      // cancellation yet.
       if (input.isMain) run.code.main.branch.knowsOfEnd = false;
       return run.phase.is === "running" ? fail(run, input) : undefined;
     case "ended":
@@ -143,20 +152,24 @@ export function step(run: Run, input: Input): void {
 export type Ready =
   /** Leave the run as it is stored. */
   | { readonly kind: "broken"; readonly error: SlctError }
-  /** Store the commit (commit.ts). With `keepsLock` steps run or are about to; without it, the run waits or has ended. */
+  /**
+   * Store the commit (commit.ts). With `keepsLease` it is a checkpoint: steps run or are about to. Otherwise it is the
+   * final commit: the run waits or has ended.
+   */
   | { readonly kind: "store"; readonly keepsLock: boolean }
   /** Start these attempts, then wait for the end of one that runs, or for a result. */
   | { readonly kind: "work"; readonly start: readonly DueStep[] };
 
 /**
- * To be called when the code has had all its turns.
+ * Tells the worker what to do next. Call it when the code has had all its turns.
  * @param hasOutput steps have published values that are to be stored now
  */
 export function takeReady(run: Run, hasOutput = false): Ready {
   if (run.phase.is === "broken") return { kind: "broken", error: run.phase.error };
   if (run.commits.partialCommits.length > 0) return { kind: "store", keepsLock: true };
   const { awake, due } = run.open;
-  // Steps that follow each other would keep the lock for ever, and with it the selects that have had their results.
+  // Steps that follow each other would keep the lease for ever, and only a final commit removes the selects that have
+  // fired. So the run ends its lease if it needs that room.
   const yields = due.size === awake.size && (needsCommit(run) || startableSteps(run).length === 0);
   const keepsLock = !isOver(run) && awake.size > 0 && !yields;
   return keepsLock && !hasOutput && !mustStore(run)
@@ -173,7 +186,10 @@ export function mustStore(run: Run): boolean {
   return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
 }
 
-/** A rewind must not take the result of a child with an ID from the code again, if a compensation has undone that. */
+/**
+ * The code has registered a compensation. If this turn began with the result of a child whose ID the code has chosen,
+ * the compensation may revert that child's work. So a rewind must not reuse its result.
+ */
 function deferred(run: Run): void {
   run.ending.hasDeferred = true;
   const id = run.code.given && resultOwner(closedChannelOf(run.code.given));
@@ -183,7 +199,7 @@ function deferred(run: Run): void {
 
 function end(run: Run, outcome: Completion): void {
   releaseEffects(run);
-  // What the branches have not used stays visible as unread.
+  // The values that the branches have not used stay visible as unread.
   if ("value" in outcome) noteStoppedBranches(run, run.code.main);
   cancelBound(run, "");
   run.phase = { is: "ended", outcome, causes: thrownBy(run) };

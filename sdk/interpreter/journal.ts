@@ -7,10 +7,12 @@ import { SlctError } from "../values/errors.js";
 import { sharedLength, readAs } from "../../runs/format/format.js";
 import type { JournalChange, JournalEntry } from "../../runs/format/run.js";
 
-/** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
+/** The most characters of JSON in a journal that is kept in `Data`. Each commit would write a larger one again. */
 const inDataMax = 2 * 1024;
 
-/** Each commit asks for all entries, and an entry does not change after its turn. */
+/**
+ * Caches the JSON length of each entry. Each commit asks for all lengths, and an entry does not change after its turn.
+ */
 const lengths = new WeakMap<JournalEntry, number>();
 
 export function lengthOf(entry: JournalEntry): number {
@@ -25,7 +27,7 @@ export type JournalView = Omit<Journal, "add">;
 export class Journal {
   #entries: JournalEntry[];
   readonly #byOp = new Map<string, JournalEntry>();
-  /** How many of the first entries the journal of the state has. Undefined: all entries are kept in `Data`. */
+  /** How many of the first entries the journal of the state has. Undefined if all entries are kept in `Data`. */
   #stored: number | undefined;
 
   constructor(entries: readonly JournalEntry[], isApart: boolean) {
@@ -46,28 +48,31 @@ export class Journal {
     return this.#stored !== undefined;
   }
 
-  /** Whether it is too large for `Data`. */
+  /** Whether the journal is too large for `Data`. */
   get isLarge(): boolean {
     let length = 0;
     return this.#entries.some((entry) => (length += lengthOf(entry)) > inDataMax);
   }
 
-  /** It is stored in the journal of the state from now on. There it stays, also if it becomes small again. */
+  /**
+   * Stores the entries in the journal of the state from now on. They stay there, even if the journal becomes small
+   * again.
+   */
   moveApart(): void {
     this.#stored ??= 0;
   }
 
-  /** Undefined if it is kept in `Data`. */
+  /** What the next commit must change in the journal of the state. Undefined if the entries are kept in `Data`. */
   get change(): JournalChange | undefined {
     return this.#stored === undefined ? undefined : { keep: this.#stored, add: this.#entries.slice(this.#stored) };
   }
 
-  /** To be called when the service has stored `change`. */
+  /** Call this when the service has stored `change`. */
   stored({ keep, add }: JournalChange): void {
     this.#stored = keep + add.length;
   }
 
-  /** To be called when the service has stored an earlier form of it. */
+  /** Call this when the service has stored the entries that the journal had earlier, as in a partial commit. */
   storedAs(entries: readonly JournalEntry[]): void {
     if (this.isApart) this.#stored = sharedLength(entries, this.#entries);
   }

@@ -5,13 +5,13 @@ import { isLabelValue, labelBytesMax, labelsMax, withoutMark, type Labels } from
 import type { Run } from "./run.js";
 
 export interface Relabelled {
-  /** Undefined if they stay as they are. */
+  /** The new labels of the state. Undefined if they stay as they are. */
   readonly labels: Labels | undefined;
   /** A warning for each variable that cannot be a label. */
   readonly skipped: readonly string[];
 }
 
-/** The last label is for the mark of the SDK. */
+/** The SDK needs one label for its own mark, so the variables may use one less than the maximum. */
 const ownMax = labelsMax - 1;
 
 /** @param before the labels that the state has */
@@ -24,7 +24,8 @@ export function relabel({ origin, vars, stored }: Run, before: Labels): Relabell
     const skip = (why: string) =>
       skipped.push(`workflow ${origin.workflow.name}: the label ${name} is skipped, because ${why}`);
     if (!isLabelValue(value)) {
-      // A label of the start stays. One that came from the variable goes with its value, and a fork has copied that.
+      // A label that the start has given stays. A label that came from the variable is removed with its value. A fork
+      // has copied such labels from its original.
       if (labels[name] === stored.vars[name] || origin.data.retried?.forkOf !== undefined) delete labels[name];
       if (value !== undefined) skip(`p.vars.${name} is not one line of text with at most ${labelBytesMax.value} bytes`);
     } else if (name in labels || Object.keys(withoutMark(labels)).length < ownMax) labels[name] = value;

@@ -1,5 +1,6 @@
 /**
- * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
+ * The records of `p.loop`. Only the carry, which is the state of the loop, and the entries of the current iteration are
+ * kept. The end of an iteration drops everything that it has asked for.
  */
 import { readAs } from "../../runs/format/format.js";
 import { isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
@@ -23,9 +24,11 @@ import { newScope, type Scope } from "./scope.js";
 import { forgetOlderWays } from "./since.js";
 import { notePast, nowNotes, spanNotes } from "./notes.js";
 
-/** JSON text of a failed iteration that is kept for a retry. A larger iteration begins again. */
+/**
+ * The most characters of JSON in a failed iteration that is kept for a retry. A retry begins a larger iteration again.
+ */
 const lastMax = 256 * 1024;
-/** IDs in the carry that a loop keeps track of. The channels of further ones stay as long as the run. */
+/** The most IDs in the carry that a loop keeps track of. The channels of further IDs stay as long as the run. */
 const sparedMax = 1000;
 
 /** What a replay has to wait for at a loop: its recorded end, or a cancellation that came before its iteration. */
@@ -44,7 +47,7 @@ export function resumeLoop(run: Run, { op }: Named): void {
   Object.assign(vars, structuredClone(kept));
 }
 
-/** Records with what iteration `n` begins. */
+/** Records the carry, the variables and the time with which iteration `n` begins. */
 export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: number, stored: Stored): void {
   const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
@@ -68,7 +71,10 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
   });
 }
 
-/** Until the loop ends, only its body may ask for operations of `scope`. */
+/**
+ * Makes the scope of the next iteration. Until the loop ends, the code must not ask for operations of the outer
+ * `scope`.
+ */
 export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: LoopFrame; iteration: Scope } {
   const time = enterIteration(run, scope, op);
   const frame = run.durable.loops.get(op) as LoopFrame;
@@ -89,7 +95,10 @@ export function callBody<T>(run: Run, iteration: Scope, body: () => T): T {
   }
 }
 
-/** Drops all records of an iteration. Promises and processes that `next` knows by their IDs keep their channels. */
+/**
+ * Drops all records of an iteration. The promises and children whose IDs occur in `next`, the next carry, keep their
+ * channels.
+ */
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
   const frame = run.durable.loops.get(loop);
@@ -117,11 +126,11 @@ interface Remains {
   readonly spared: LoopFrame["spared"];
   /** What the iteration has received. Undefined for an object, which is never rewound. */
   readonly values: Values | undefined;
-  /** Those of the loop after this iteration. An object notes none. */
+  /** The traces that the loop has after this iteration. An object notes none. */
   readonly traces: Traces;
 }
 
-/** By these, a rewind finds the children and the promises of finished iterations. */
+/** A rewind uses these to find the children and the promises of finished iterations. */
 type Traces = Pick<Received, "childTypes" | "promises">;
 
 function tracesIn({ origin, data }: Run, entries: readonly JournalEntry[], loops: readonly Received[]): Traces {
@@ -134,7 +143,7 @@ function dropIteration(
   { next, frame }: { readonly next: unknown; readonly frame: LoopFrame | undefined },
 ): Remains {
   const inside = `${iteration.path}.`;
-  // No replay reaches this iteration again.
+  // No replay reaches this iteration again, so its postponed effects must be committed now.
   releaseEffects(run, (op) => op.startsWith(inside));
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
@@ -154,7 +163,10 @@ function dropIteration(
   return { dropped, spared, values, traces: tracesIn(run, dropped, [frame ?? {}, ...inner]) };
 }
 
-/** IDs of the children and promises of the operations with this prefix, and those that their loops have spared. */
+/**
+ * The IDs of the children and promises that the operations with this prefix have made, or that their loops still keep
+ * track of.
+ */
 function* madeIn(run: Run, prefix: string): Iterable<string> {
   for (const [op, id] of run.code.madeInLoops) if (op.startsWith(prefix)) yield id;
   for (const [op, { spared }] of run.durable.loops) if (spared && op.startsWith(prefix)) yield* spared;
@@ -165,7 +177,7 @@ function* madeIn(run: Run, prefix: string): Iterable<string> {
 function disownUnknown(run: Run, ids: ReadonlySet<string>, value: unknown): LoopFrame["spared"] {
   if (ids.size === 0) return undefined;
   const text = JSON.stringify(value) ?? "";
-  // Most IDs are whole strings, and need no search.
+  // Most IDs are whole strings in the value, so a set finds them without a search.
   const strings = new Set(ids.size > 1 ? text.split('"') : []);
   const spared: string[] = [];
   for (const id of ids) {
@@ -175,18 +187,18 @@ function disownUnknown(run: Run, ids: ReadonlySet<string>, value: unknown): Loop
   return spared.length > 0 ? spared.slice(0, sparedMax) : undefined;
 }
 
-/** @param id that of a child or a promise, or the channel for the answer to a request */
+/** @param id the ID of a child or a promise, or the channel for the reply to a request */
 function channelsOf({ origin }: Run, id: string): readonly string[] {
   return isPromiseOf(origin.id, id) || isReplyOf(ownerOf(id) ?? "", id) ? [id] : ownChannels(id);
 }
 
 type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonly string[] };
 
-/** One entry takes the place of the loop. */
+/** Ends a loop. One entry with its outcome replaces all its records. */
 export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, end: LoopEnd): void {
   // A failed iteration keeps its entries, and they must tell which of its values have returned.
   if ("error" in end) noteStoppedBranches(run, iteration);
-  // A retry of its caller lets a cancelled child continue.
+  // A cancelled child keeps its iteration, because a retry of its caller lets it continue.
   const mayContinue = !isCancelled(run) || run.ending.compensationTurn !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
   const frame = run.durable.loops.get(op);
@@ -201,7 +213,7 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
     notePast(run, dropped);
     forgetMaps(run, iteration);
   }
-  // A retry goes back into the iteration that has failed.
+  // A retry returns into the failed iteration, so that needs its old branches and aborted steps.
   if (!last) forgetOlderWays(run, op);
   if (!last) forgetAborted(run, iteration);
   run.durable.loops.delete(op);

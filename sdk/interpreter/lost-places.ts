@@ -1,6 +1,7 @@
 /**
- * What waits for a place that a repair has taken away: all that the code does after the take, in the branch that has taken it.
- * Other branches continue. So the run waits in the same order as its code did, and cannot block itself.
+ * A retry or a fork takes the places of a run away, so the run must take them again. All that the code does after a
+ * take, in the same branch, waits for that place. Other branches continue. So the run waits in the same order as its
+ * code did, and cannot block itself.
  *
  * Steps and selects stay open until then. The start of a child and a close take effect without a wait, so they are postponed: they
  * have no entry in the journal yet, and a replay makes them again.
@@ -11,7 +12,7 @@ import { placeName } from "../../runs/format/run.js";
 import { hasPlace, withPlaceName } from "./places.js";
 import type { HeldPlace, Run } from "./run.js";
 
-/** For a branch, the number of its first operation that waits. */
+/** For each branch, the number of its first operation that waits for a lost place. */
 type Barriers = Map<string, number>;
 
 /** Tells whether an operation waits for a lost place. Undefined if the run has lost none. */
@@ -23,13 +24,19 @@ export function waitsForPlace(run: Run): ((op: string) => boolean) | undefined {
   return (op) => isBehind(barriers, op);
 }
 
-/** The result channels of the children whose starts are postponed. The service would tell a branch that waits there that they are gone. */
+/**
+ * The result channels of the children whose starts are postponed. Nothing may wait there yet, because the service would
+ * report that the children are gone.
+ */
 export function postponedResults(run: Run): Set<string> {
   const effects = Array.from(run.code.postponed.values(), ({ effect }) => effect);
   return new Set(effects.flatMap((effect) => (effect.kind === "spawn" ? resultChannel(effect.spawn.id) : [])));
 }
 
-/** The takes of the lost places that need no older one. Another order than that of the code could deadlock with other runs. */
+/**
+ * The selects that take the lost places again. A place waits for the older ones of its branch, because another order
+ * than that of the code could deadlock with other runs.
+ */
 export function selectsForLost(run: Run): SelectBody[] {
   if (!hasPlace(run, "lost")) return [];
   const barriers: Barriers = new Map();
@@ -55,7 +62,10 @@ export function placesAround(run: Run, op: string): HeldPlace[] {
   });
 }
 
-/** A branch that waits for nothing has ended, and may have returned its place. So that belongs to the code around it. */
+/**
+ * Puts the barrier into the innermost branch around the take that still waits for something. A branch that has ended
+ * may have returned its place to the code around it.
+ */
 function addBarrier(barriers: Barriers, take: string, busy: ReadonlySet<string>): void {
   for (const { branch, number } of levelsOf(take)) {
     if (branch !== "" && !busy.has(branch)) continue;

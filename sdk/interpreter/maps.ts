@@ -12,10 +12,13 @@ import { nameOperation } from "./operations.js";
 import type { OpenMap, Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 
-/** Each commit repeats the counts. The items of further maps get rows of their own, those of the smallest map first. */
+/**
+ * The most maps whose counts a run notes, because each commit repeats them. Beyond that, the smallest map loses its
+ * counts, and the timeline shows a row for each of its items.
+ */
 const notedMax = 50;
 
-/** @param scope that of the map, in which its items are numbered */
+/** @param scope the scope of the map, in which its items are numbered */
 export function beginMap(
   run: Run,
   scope: Scope,
@@ -24,7 +27,7 @@ export function beginMap(
   const named = { op: scope.path, is: "map", branch: scope.branch };
   const concurrency = recorded(run, named, given.concurrency, given.fingerprint);
   const map: OpenMap = { scope, concurrency, counts: { total: given.total, completed: 0, failed: 0, running: 0 } };
-  // Calls end with the map, and spawned runs do not.
+  // The flag makes the calls of the items end with the map. Spawned runs do not end with it.
   scope.isMap = true;
   if (!isInMap(scope.parent)) run.notes.maps.set(scope.path, map);
   if (run.notes.maps.size > notedMax) {
@@ -45,7 +48,8 @@ export function completeItem(run: Run, map: OpenMap, wanted: number): void {
   const { scope, counts } = map;
   counts.running -= 1;
   counts.completed += 1;
-  // The last worker may have begun items without a write.
+  // The last worker may have begun items without a write. So the concurrency changes only after the code has got all
+  // delivered results.
   const mayChange = wanted !== map.concurrency && !run.isReplay && run.code.agenda.at(-1)?.kind !== "delivered";
   if (!mayChange && run.journal.get(`${scope.path}.0.${counts.completed}`) === undefined) return;
   const changes = Object.assign(newScope(`${scope.path}.0`, scope.branch, scope), { count: counts.completed - 1 });

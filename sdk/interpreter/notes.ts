@@ -24,23 +24,28 @@ function isOff({ origin }: Run): boolean {
   return origin.keep === "result";
 }
 
-/** Of something that happens in this turn. */
+/** The notes for something that happens in this turn. */
 export function nowNotes(run: Run): Pick<Notes, "t"> {
   return isOff(run) ? {} : { t: run.worker.clockMs };
 }
 
-/** Of something that began at `t` and ends in this turn. */
+/** The notes for something that began at `t` and ends in this turn. */
 export function spanNotes(run: Run, t: number | undefined): Pick<Notes, "t" | "ms"> {
   return isOff(run) || t === undefined ? {} : { t, ms: Math.max(0, run.worker.clockMs - t) };
 }
 
-/** A select that the service has keeps the time at which the code first reached it. Workers up to 0.2 have not stored that. */
+/**
+ * Notes when the code has reached a new select. A stored select keeps the time that is stored for it, if there is one.
+ */
 export function noteOpen(run: Run, { kind, op }: Open): void {
   if (kind === "select" && !run.selects.registered.has(op) && run.journal.get(op) === undefined)
     run.notes.openedAt.set(op, run.worker.clockMs);
 }
 
-/** Of the result of a select. The start and the cancellation have no open operation. */
+/**
+ * The notes for the result of a select. The start and the cancellation of a run have no open operation, so they get
+ * only a time.
+ */
 export function waitNotes(run: Run, op: string): Notes {
   const open = run.open.get(op);
   if (open?.kind !== "select") return nowNotes(run);
@@ -53,10 +58,13 @@ export function waitNotes(run: Run, op: string): Notes {
   return timers.length === 0 ? notes : { ...notes, due: Math.round(Math.min(...timers)) };
 }
 
-/** Each commit repeats these names. */
+/** Each commit repeats the names of the inboxes, so the list must stay short. */
 const namesMax = 50;
 
-/** The channel of an inbox has only the fingerprint of a long name, or of one with a slash. With a leading `?`, it looks like that of a request. */
+/**
+ * Notes the name of an inbox if its channel does not show it. The channel has only a fingerprint of a name that is long
+ * or has a slash, and a name with a leading `?` looks like that of a request.
+ */
 export function noteInbox(run: Run, chan: string, name: string): void {
   if (hiddenSignalsOf(chan, [name]).length > 0)
     run.notes.inboxNames = [...(run.notes.inboxNames ?? []).filter((one) => one !== name), name].slice(-namesMax);
@@ -81,7 +89,10 @@ function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
   return present({ w, n: n > 1 ? n : undefined });
 }
 
-/** Of the attempt that ends a step. Without a span it has ended earlier, and its result was stored with its notes. */
+/**
+ * The notes for the attempt that ends a step. Without a span, the attempt has ended earlier, and its notes were stored
+ * with its result.
+ */
 export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
   if (isOff(run)) return {};
   const {
@@ -94,12 +105,15 @@ export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
   return present({ t, ms: t === undefined ? undefined : (ms ?? 0), w, n, tries });
 }
 
-/** Of an attempt that has failed. */
+/** The notes for an attempt that has failed. */
 export function failedNotes(run: Run, op: string, span: Span | undefined): TryNotes | undefined {
   return isOff(run) ? undefined : { ...span, ...ownNotes(run, op) };
 }
 
-/** Each commit repeats the errors of all steps that will be tried again, so only so many of them have frames. */
+/**
+ * Each commit repeats the errors of all steps that will be tried again. So only this many of them keep their stack
+ * frames.
+ */
 const tracedMax = 20;
 
 /** The error as the record of a step keeps it until the next attempt has ended. */
@@ -111,7 +125,10 @@ export function retryError(run: Run, op: string, error: WrittenError): WrittenEr
   return error;
 }
 
-/** As {@link failedNotes}, if its worker has died or left. Only a checkpoint may have told when and where it began. */
+/**
+ * The notes for an attempt whose worker has died or left. Only a checkpoint can have stored when and where the attempt
+ * began.
+ */
 export function lostNotes(run: Run, op: string, n: number): TryNotes | undefined {
   if (isOff(run)) return undefined;
   const { t, w } = run.stored.data.begun?.find((one) => one.op === op && (one.n ?? 1) === n) ?? {};
@@ -124,13 +141,16 @@ export function begunOf(run: Run, { op, is, begunMs = run.worker.clockMs }: Open
 
 // ------------------------------------------------------------------------------------------- what the journal lacks
 
-/** A replay repeats what has been noted. An object notes nothing, because each of its messages is a run. */
+/**
+ * Keeps these dropped entries for the timeline. A replay would note them twice, so it notes nothing. An object notes
+ * nothing either, because each of its messages is a run with its own timeline.
+ */
 export function notePast(run: Run, entries: readonly PastEntry[]): void {
   if (!isOff(run) && !run.isReplay && !run.origin.workflow.eager && entries.length > 0)
     run.notes.past = withPast(run.notes.past, entries, mapNotes(run));
 }
 
-/** A map also ends with the code around it. */
+/** The counts of the maps. A map also counts as ended when the code around it has ended. */
 function mapNotes(run: Run): RunNotes["maps"] {
   const { data } = run;
   const { maps } = run.notes;
@@ -141,7 +161,7 @@ function mapNotes(run: Run): RunNotes["maps"] {
   return Object.fromEntries(Array.from(maps, ([op, { counts }]) => [op, { ...counts }]));
 }
 
-/** A wait that the code has given up, or that was interrupted. */
+/** Notes a wait that the code has given up, or that was interrupted. */
 export function noteLeft(run: Run, { kind, op, is }: Open): void {
   const notes = kind === "select" && run.selects.registered.has(op) ? spanNotes(run, run.notes.openedAt.get(op)) : {};
   if (notes.t !== undefined) notePast(run, [{ op, is, left: true, ...notes }]);
@@ -159,13 +179,13 @@ export function noteAborted(run: Run, step: OpenStep): void {
   aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
 }
 
-/** To be called when a commit is stored. */
+/** Forgets when the selects began that are no longer open. Call it when a commit is stored. */
 export function forgetClosed(run: Run): void {
   const { openedAt } = run.notes;
   for (const op of openedAt.keys()) if (!run.open.has(op)) openedAt.delete(op);
 }
 
-/** The members of `Data` for the timeline. */
+/** The fields of `Data` that serve the timeline. */
 export function runNotes(run: Run): RunNotes {
   const { parent, inLoop } = run.data;
   const begun: Begun[] = [];
@@ -195,7 +215,10 @@ export function runNotes(run: Run): RunNotes {
   });
 }
 
-/** If the value is refused, the select waits again for the rest of its time. */
+/**
+ * Such a select always needs its start time: if a schema refuses the value, the select waits again for the rest of its
+ * time.
+ */
 function hasTimerBesideValue(open: Open): boolean {
   const cases = open.kind === "select" ? open.cases : [];
   return cases.some(({ After }) => After !== undefined) && cases.some(({ Op }) => Op === caseOps.recv);

@@ -9,7 +9,7 @@ import type { HostedCall, LoopFrame } from "../../runs/format/run.js";
 import type { Duration } from "../values/duration.js";
 import type { Branch } from "./cancellation.js";
 
-/** An operation with its place in the code, and its label. */
+/** An operation with its name (`op`, see scope.ts), its label (`is`) and its branch. */
 export interface Named {
   readonly op: string;
   readonly is: string;
@@ -22,9 +22,9 @@ export interface OpenSelect extends Named {
   readonly kind: "select";
   readonly cases: readonly CaseBody[];
   readonly choice: SelectBody["Choice"];
-  /** Grows with each select that the code opens. The service registers them in that order. */
+  /** This number grows with each select that the code opens. The service registers selects in that order. */
   position?: number;
-  /** While the state has this select with fewer cases: the position here of each of those. */
+  /** Set while the state has this select with fewer cases. It gives the position in `cases` of each stored case. */
   heirs?: readonly number[] | undefined;
 }
 
@@ -32,17 +32,17 @@ export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
-  /** `sleeping`: between two attempts. Only {@link OpenOperations.setState} changes it. */
+  /** A step is `sleeping` between two attempts. Only {@link OpenOperations.setState} changes this. */
   readonly state: "due" | "running" | "sleeping";
-  /** Why it was aborted, for example because the run was cancelled. No further attempt follows. */
+  /** Why the step was aborted, for example because the run was cancelled. No further attempt follows. */
   aborted: Error | undefined;
-  /** It runs at most once, and the service knows that it may have begun. */
+  /** The step runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;
-  /** It sleeps without a timer until its run is paused: see exhaustion.ts. */
+  /** The step has used up its attempts, and sleeps without a timer until its run is paused: see exhaustion.ts. */
   isExhausted: boolean;
   /** When the attempt that runs was due. */
   begunMs?: number | undefined;
-  /** A host sets it, for the entry of the step. */
+  /** What a worker in another language has said about the call. It is stored in the entry of the step. */
   call?: HostedCall;
 }
 
@@ -57,11 +57,14 @@ export interface Policy {
 
 export interface OpenLoop extends Named {
   readonly kind: "loop";
-  /** The journal has a cancellation that this loop must see before it continues. Without it, it has the loop's end. */
+  /**
+   * Set if the journal has a cancellation that this loop must see before it continues. Otherwise the loop waits for its
+   * recorded end.
+   */
   readonly untilCancelled?: LoopFrame["cancelled"];
 }
 
-/** Steps with one attempt that run at the same time. Each commit repeats them all. */
+/** The most steps with one attempt that run at the same time. Each commit repeats them all. */
 const atMostOnceMax = 1000;
 
 export class OpenOperations {
@@ -74,9 +77,12 @@ export class OpenOperations {
   /** Steps that are due or running, and those of them that are due. */
   readonly awake = new Set<OpenStep>();
   readonly due = new Set<OpenStep>();
-  /** Steps that sleep, and are exhausted. */
+  /** The sleeping steps that have used up their attempts. */
   readonly exhausted = new Set<OpenStep>();
-  /** Steps with one attempt that may begin, and those that wait for room among them. Only the first are awake. */
+  /**
+   * The steps with one attempt that may begin, and those that wait for room among them. Only the first group is in
+   * `awake`.
+   */
   readonly atMostOnce = new Set<OpenStep>();
   readonly #queuedOnce = new Set<OpenStep>();
   /** Steps that were aborted since the worker last looked. */
@@ -88,12 +94,12 @@ export class OpenOperations {
     return this.#all.size;
   }
 
-  /** The number of open operations that are no steps. */
+  /** The number of open operations that are not steps. */
   get waits(): number {
     return this.#all.size - this.#steps;
   }
 
-  /** Those of them that wait for the result of a child. */
+  /** The number of selects that wait for the result of a child. */
   get calls(): number {
     return this.newCalls.size + this.watchedCalls.size;
   }
@@ -110,7 +116,7 @@ export class OpenOperations {
     return this.#all.values();
   }
 
-  /** @param isRegistered it is a select that the service has */
+  /** @param isRegistered the operation is a select that the service has already */
   add(open: Open, isRegistered = false): void {
     this.#all.set(open.op, open);
     if (open.kind === "select" && open.cases.length > 0) {

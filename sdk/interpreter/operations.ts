@@ -27,7 +27,7 @@ import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { isTimer, noteHeldValues, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
-/** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
+/** The code does not fit its journal at `op`. Without `asked`, the code has not asked for anything there. */
 export interface Mismatch {
   readonly op: string;
   readonly recorded: string;
@@ -40,7 +40,7 @@ export type OperationAnswer =
 
 export type Did = Extract<JournalEntry, { readonly did: unknown }>;
 
-/** More than a journal has entries. */
+/** The operation numbers that each turn of a compensation may use for itself. No journal has so many entries. */
 const opsOfSlot = 1_000_000;
 
 // ---- asking
@@ -51,7 +51,8 @@ export function mustStop(run: Run, scope: Scope): boolean {
 }
 
 /**
- * Names the next operation of a scope. Threads, channels and promises need no more: the journal has no entry for them.
+ * Names the next operation of a scope. Branches, channels and promises need nothing more, because the journal has no
+ * entries for them.
  * @throws SlctError `not_durable`
  */
 export function nameOperation(run: Run, scope: Scope, operation: Operation, is = labelOf(operation)): Named {
@@ -60,7 +61,8 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
     if (scope.ended) throw new SlctError("not_durable", `${is}: the iteration or thread of this p has ended`);
     if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
   }
-  // Corrected code of a compensation may ask for more than it did before it failed. Later ones have those numbers.
+  // The corrected code of a compensation may ask for more operations than before its failure. Later compensations have
+  // the next numbers, so it continues in a range of its own.
   if (run.ending.compensationTurn?.counts?.[scope.path] === scope.count)
     scope.count += run.ending.compensationTurn.number * opsOfSlot;
   const op = nextOp(scope);
@@ -79,7 +81,10 @@ function isCleanup(run: Run, branch: Branch, operation: Operation): boolean {
   return operation.kind === "step" || operation.kind === "spawn" || operation.kind === "scope";
 }
 
-/** @param given see `given` of {@link JournalEntry} */
+/**
+ * Compares the operation that the code asks for with what the run has recorded there.
+ * @param given see `given` of {@link JournalEntry}
+ */
 export function mismatchOf(run: Run, named: Named, operation: Operation, given?: string): Mismatch | undefined {
   const { op, is } = named;
   const entry = run.journal.get(op);
@@ -95,7 +100,7 @@ export function mismatchOf(run: Run, named: Named, operation: Operation, given?:
   return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
 }
 
-/** What the run has asked for before, at a coming operation of the scope. With `distance` 1 that is the next one. */
+/** What the run has recorded at a coming operation of the scope. With `distance` 1, that is the next operation. */
 export function operationAhead(run: Run, scope: Scope, distance: number): Operation | undefined {
   const op = lastOp({ ...scope, count: scope.count + distance });
   const begun = run.code.mayHaveBegun.steps.get(op);
@@ -113,7 +118,10 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
   return asBefore(recorded) === asBefore(asked);
 }
 
-/** @throws Error of the cancellation if the thread does not know of it yet. Nothing interrupts undoing */
+/**
+ * Tells a branch of its cancellation, if it does not know of it yet. Compensations are never interrupted.
+ * @throws the error of the cancellation
+ */
 export function tell({ phase }: Run, branch: Branch): void {
   const { reason } = branch.cancellation;
   if (phase.is === "undoing" || phase.is === "legacyCompensation" || !reason || !branch.cancellation.isUntold(branch))
@@ -122,7 +130,7 @@ export function tell({ phase }: Run, branch: Branch): void {
   throw reason;
 }
 
-/** The operation waits for its answer. It gets none if the run has failed and the thread has to stop. */
+/** Lets the operation wait for its answer. It gets none if the run has failed and its branch has to stop. */
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
   if (open.kind === "select" && open.cases.some(isTake)) requireNewWorker(run);
@@ -134,12 +142,18 @@ export function addOpen(run: Run, open: Open): void {
   run.selects.isWide ||= run.open.waits >= selectsMax;
 }
 
-/** Whether this is done before a run that has failed undoes anything: protected scopes, and steps that clean up. */
+/**
+ * Whether this operation may finish before a failed run begins its compensations. Protected scopes may, and so may
+ * steps that clean up.
+ */
 function mayGoOn({ kind, branch: { cancellation, knowsOfEnd } }: Open): boolean {
   return cancellation.isProtected || (kind === "step" && knowsOfEnd && cancellation.reason !== undefined);
 }
 
-/** The entry of an effect. Only one that is neither recorded nor refused is made, and goes into the next commit. */
+/**
+ * Gives the entry of an effect. `make` is called only if the effect is neither recorded nor refused, and its effect
+ * goes into the next commit.
+ */
 export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;
@@ -150,13 +164,14 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
     return entry;
   }
   const effect = make(op);
-  // Only the end of the turns shows which branches wait. Other branches may need a channel that this one makes.
+  // The run has lost a place, and only the end of all turns shows which branches wait for it. A new channel is not
+  // postponed, because other branches may need it.
   if (effect.kind !== "make" && hasPlace(run, "lost")) run.code.postponed.set(op, { entry, effect });
   else appendEntry(run, entry, effect);
   return Object.assign(entry, effectNotes(effect));
 }
 
-/** The postponed effects that pass the test go into the next commit. */
+/** Moves the postponed effects for which `isDue` is true into the next commit. */
 export function releaseEffects(run: Run, isDue: (op: string, effect: Effect) => boolean = () => true): void {
   for (const [op, { entry, effect }] of run.code.postponed) {
     if (!isDue(op, effect)) continue;
@@ -165,14 +180,17 @@ export function releaseEffects(run: Run, isDue: (op: string, effect: Effect) => 
   }
 }
 
-/** To be called when the code has had all its turns. */
+/** Releases the postponed effects that wait for no lost place. Call it when the code has had all its turns. */
 export function releaseUnblocked(run: Run): void {
   if (run.code.postponed.size === 0) return;
   const isBlocked = waitsForPlace(run);
   releaseEffects(run, (op) => !isBlocked?.(op));
 }
 
-/** The operation has made a promise, started a process or sent a request. In a loop its channels are given up with the iteration. */
+/**
+ * Notes that the operation has made a promise, started a child or sent a request. In a loop, the channels of that ID
+ * are given up with the iteration.
+ */
 export function use(run: Run, scope: Scope, op: string, id: string): void {
   if (scope.inLoop) run.code.madeInLoops.set(op, id);
   if (run.probe?.asked.get(op)?.kind === "spawn") run.probe.spawned.set(op, id);
@@ -196,7 +214,7 @@ export function unbind({ code }: Run, id: string): void {
   code.keyedChildren.delete(id);
 }
 
-/** The code has given this child its key. */
+/** Notes that the code has chosen the key of this child, so another run may have started it. */
 export function noteNamed(run: Run, id: string): void {
   run.code.keyedChildren.add(id);
 }
@@ -207,7 +225,10 @@ export function namedToCancel(run: Run): string[] {
   return keyedChildren.size === 0 ? [] : [...run.unstored.bound].filter((id) => keyedChildren.has(id));
 }
 
-/** The worker has looked who has started one of {@link namedToCancel}. */
+/**
+ * The worker has found out which run has started one of {@link namedToCancel}. The child of another run is not
+ * cancelled.
+ */
 export function noteOwner(run: Run, id: string, isForeign: boolean): void {
   const { unstored } = run;
   const { partialCommits } = run.commits;
@@ -230,7 +251,7 @@ export function isWaiting(run: Run, op: string): boolean {
   return run.open.has(op) || run.code.stopped.has(op);
 }
 
-/** IDs of the processes whose results the open operations await, if those go on without their caller. */
+/** The IDs of the runs whose results the open operations await, if those runs continue without their caller. */
 export function callsOf(run: Run, prefix = ""): { readonly calls?: string[] } {
   const calls = [...run.open.values()].flatMap((one) => {
     const chan = one.kind === "select" && one.op.startsWith(prefix) && onlyReceive(one);
@@ -250,7 +271,7 @@ export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
   run.code.stopped.delete(entry.op);
   run.selects.registered.delete(entry.op);
   notePlace(run, open, entry);
-  // The cancellation has ended the step, or was told in the loop.
+  // The branch knows of the cancellation if that has ended its step, or if the body of its loop was told.
   const work = readAs(entry, "step", "loop");
   if ((open.kind === "step" && open.aborted && work?.error) || work?.isTold) open.branch.knowsOfEnd = true;
   return open;
@@ -277,7 +298,10 @@ export function refusalOf(
   return { sinceMs };
 }
 
-/** The entry of a refused signal or request keeps only its sender, and where the answer goes. */
+/**
+ * Drops the value from the entry of a refused signal or request. The entry keeps only the sender, the time, and where
+ * the reply goes.
+ */
 export function dropRefusedValue({ journal }: Run, entry: JournalEntry): void {
   const { data, refusal } = readAs(entry, "wait") ?? {};
   const kept = Object.entries(storedSignalOf(data)).filter(([name]) => ["reply", "from", "t"].includes(name));
@@ -307,7 +331,7 @@ export function withdrawReceive(run: Run, open: Open): boolean {
 
 /**
  * Ends a receive that has lost a race, and that nothing else awaits.
- * @param next the operation with which it would wait again
+ * @param next the operation under which the receive would wait again
  */
 export function withdrawLoser(run: Run, open: Open, next: string): boolean {
   const { op } = open;
@@ -319,7 +343,10 @@ export function withdrawLoser(run: Run, open: Open, next: string): boolean {
   return withdrawReceive(run, open);
 }
 
-/** Tells the threads whose cancellation has begun with `error`: open selects throw, steps go on to their end. */
+/**
+ * Tells the branches whose cancellation has begun with `error`. Their open selects throw. Their steps are aborted, and
+ * the code gets the ends of those later.
+ */
 export function interrupt(run: Run, error: Error): OperationAnswer[] {
   const answers: OperationAnswer[] = [];
   for (const open of [...run.open.values()]) {
@@ -338,7 +365,10 @@ export function interrupt(run: Run, error: Error): OperationAnswer[] {
   return answers;
 }
 
-/** For code that is told of a cancellation once, and interrupts its operations by itself. Only loops of a replay wait for that. */
+/**
+ * Leaves a cancellation to hosted code, which is told once and interrupts its operations by itself.
+ * @returns answers for the loops of a replay that have waited for the cancellation
+ */
 export function leaveCancellationToCode(run: Run): OperationAnswer[] {
   run.code.main.branch.cancellation.tellsLater = false;
   const loops = [...run.open.values()].filter((open) => open.kind === "loop" && open.untilCancelled !== undefined);
@@ -352,9 +382,11 @@ export function leaveCancellationToCode(run: Run): OperationAnswer[] {
  * @returns the error that ends a select, unless its result comes first
  */
 export function interruptOne(run: Run, open: Open, error: Error, returnsValue = false): OperationAnswer | undefined {
-  // The main function and the body of a loop catch an interruption, or fail the run with it.
+  // Only a branch can be stopped with a value. The main function and the body of a loop catch an interruption, or fail
+  // the run with it.
   const canStop = (branch: string) => open.op.startsWith(`${branch}.`) && /^(.*\.)?\d+$/.test(branch);
-  // Code cancels the task with the timer of a race that has ended. That says nothing about the branch which has begun the race.
+  // After a race, the code cancels the task that waits for the timer. That does not stop the outer branch, which has
+  // begun the race.
   const isAround = (branch: string) => open.op.includes(".", branch.length + 1);
   noteHeldValues(run, [open], (branch) => canStop(branch) && !(isTimer(open) && isAround(branch)));
   if (open.kind === "step") abortStep(run, open, error);
@@ -362,7 +394,7 @@ export function interruptOne(run: Run, open: Open, error: Error, returnsValue = 
   return open.kind === "select" && end(run, open) ? { open, error } : undefined;
 }
 
-/** The next commit cancels this child. */
+/** Lets the next commit cancel this child. */
 export function cancelChild(run: Run, id: string): void {
   if (!isRecorded(run)) addName(run, "bound", id);
   run.code.ownedChildren.delete(id);
@@ -377,7 +409,10 @@ export function stopBranches(run: Run, error: Error): void {
   }
 }
 
-/** Ends an operation and everything inside: selects are withdrawn, steps and calls aborted, places freed. @param path empty for all */
+/**
+ * Ends an operation and everything inside it: withdraws selects, aborts steps, cancels owned children and frees places.
+ * @param path the operation, or an empty string for the whole run
+ */
 export function endOperation(run: Run, path: string): void {
   const inside = path && `${path}.`;
   for (const open of run.open.values()) {
@@ -389,7 +424,10 @@ export function endOperation(run: Run, path: string): void {
   cancelBound(run, inside, isRecorded(run));
 }
 
-/** Cancels the children that are bound to the operations with this prefix. @param isStored a replay only forgets them */
+/**
+ * Cancels the children that the operations with this prefix own.
+ * @param isStored their cancellation is stored already, so the replay only forgets them
+ */
 export function cancelBound(run: Run, prefix: string, isStored = false): void {
   for (const [id, { op }] of run.code.ownedChildren) {
     if (!op.startsWith(prefix)) continue;
@@ -399,7 +437,7 @@ export function cancelBound(run: Run, prefix: string, isStored = false): void {
   }
 }
 
-/** The next commit cancels this child, or gives up this channel. */
+/** Lets the next commit cancel this child (`bound`), or give up this channel (`disowned`). */
 export function addName(run: Run, list: "bound" | "disowned", name: string): void {
   // A child must not start after its cancellation.
   releaseEffects(run, (_, effect) => effect.kind === "spawn" && effect.spawn.id === name);
@@ -408,14 +446,17 @@ export function addName(run: Run, list: "bound" | "disowned", name: string): voi
   countInCommit(run, name, true);
 }
 
-/** @param isStopped its own code has not ended */
+/** @param isStopped the scope is stopped from outside, before its own code has ended */
 export function endScope(run: Run, scope: Scope, isStopped = false): void {
   scope.ended = true;
   noteStoppedBranches(run, scope, isStopped);
   endOperation(run, scope.path);
 }
 
-/** Decides about the values of the branches within a scope that ends. @param isStopped the scope counts as one of them */
+/**
+ * Decides what becomes of the values that the branches in an ending scope hold: see unused.ts.
+ * @param isStopped the scope itself counts as one of the stopped branches
+ */
 export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false): void {
   const inside = path && `${path}.`;
   const isInside = (branch: string) => (branch === path ? isStopped : branch.startsWith(inside));
@@ -423,7 +464,7 @@ export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false
   settleHeldValues(run, inside);
 }
 
-/** To be called before the code of a scope is told that its time is over. */
+/** Notes the values that the branches of a scope hold. Call it before the scope is told of its timeout. */
 export function noteTimeout(run: Run, { path }: Scope): void {
   noteHeldValues(run, openIn(run, `${path}.`), (branch) => `${branch}.`.startsWith(`${path}.`));
 }
@@ -440,7 +481,7 @@ export function leave(run: Run, open: Open): void {
   withdraw(run, open.op);
 }
 
-/** No further attempt of the step begins. */
+/** Aborts a step, so that no further attempt begins. A sleeping step becomes due, so that it ends at once. */
 function abortStep(run: Run, step: OpenStep, error: Error): void {
   if (step.aborted === undefined) {
     run.open.aborted.push(step);
@@ -452,7 +493,7 @@ function abortStep(run: Run, step: OpenStep, error: Error): void {
   run.open.setState(step, "due");
 }
 
-/** Removes the select of an operation. */
+/** Withdraws the select of an operation, or the timer and the records of a step. */
 export function withdraw(run: Run, op: string): void {
   const { unstored } = run;
   const { retries } = run.durable;

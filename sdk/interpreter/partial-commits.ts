@@ -1,9 +1,10 @@
 /**
  * Divides what the code does at once into several commits, if one would be too large: 20,000 children, or 1,000 results.
  *
- * The code cannot be stopped within a turn. So whenever a commit is full, the run is noted as it is at that moment, and the code
- * goes on. The worker then stores these portions in their order, and keeps the lock until the last commit. If it dies between
- * two, the next worker replays the journal, and the code makes the rest again. Nothing waits and no step begins before that.
+ * The code cannot be stopped within a turn. So whenever a commit is full, the run is noted as it is at that moment, and
+ * the code continues. The worker then stores these partial commits in their order, and keeps the lease until the last
+ * commit. If it dies between two, the next worker replays the journal, and the code makes the rest again. No select is
+ * added and no step begins before the last commit.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -20,11 +21,11 @@ import {
 } from "./run.js";
 
 /**
- * A commit is full with so much. The service takes 1,024 items in each list, and a message to an object is two states. Proxies
- * often refuse more than 1 MiB.
+ * A commit is full at this size. The service takes 1,024 items in each list, and a message to an object is two states.
+ * Proxies often refuse more than 1 MiB.
  */
 const loadMax = { items: 500, weight: 256 * 1024 } as const;
-/** The service takes 50,000 values in a body of 256 KiB. So a value counts as at least so many characters. */
+/** The service takes 50,000 values in a body of 256 KiB. So each JSON value weighs at least this many characters. */
 const valueWeight = 6;
 
 /** Whether the next commit has room for this value too. */
@@ -36,7 +37,7 @@ export function isFull({ unstored: { size: load } }: Run): boolean {
   return load.items >= loadMax.items || weightOf(load) >= loadMax.weight;
 }
 
-/** To be called before something is added to the changes of a run. Ends the portion if that is full. */
+/** Ends the current partial commit if it is full. Call it before something is added to the changes of a run. */
 export function makeRoom(run: Run): void {
   if (run.origin.hasOneCommit || !isFull(run)) return;
   // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
@@ -45,15 +46,17 @@ export function makeRoom(run: Run): void {
   run.unstored.size = emptyCommitSize();
 }
 
-/** Counts an entry of the journal, or with `isItem` something for a list of the commit. */
+/**
+ * Adds a value to the size of the next commit. With `isItem`, it also takes a position in one of the commit's lists.
+ */
 export function countInCommit({ unstored: { size: load } }: Run, value: unknown, isItem = false): void {
   load.unweighed.push(value);
   if (isItem) load.items += 1;
 }
 
 /**
- * Whether the lists of all portions fit into one commit. That commit can be smaller than a portion: a loop that starts a child
- * with its large carry has dropped the carry by then.
+ * Whether the lists of all partial commits fit into one commit. That commit can be smaller than one of its parts: a
+ * loop that starts a child with its large carry has dropped the carry by then.
  */
 export function canJoinPartialCommits(run: Run): boolean {
   const { unstored } = run;
@@ -61,7 +64,7 @@ export function canJoinPartialCommits(run: Run): boolean {
   return run.commits.partialCommits.length > 0 && items <= loadMax.items;
 }
 
-/** The service has stored the first portion. */
+/** Removes the first partial commit and its changes, because the service has stored it. */
 export function dropPartialCommit(run: Run): void {
   const { unstored } = run;
   const partialCommit = run.commits.partialCommits.shift();
@@ -111,7 +114,10 @@ function partialCommitOf(run: Run): PartialCommit {
   };
 }
 
-/** Results that are still to come in this delivery, for selects that a replay of the portion no longer asks for. */
+/**
+ * The received values on the agenda whose selects a replay of the partial commit no longer asks for. The commit must
+ * keep them, or they would be lost.
+ */
 function unreadOf(run: Run): ResultOut[] {
   return run.code.agenda.flatMap((task) => {
     if (task.kind !== "result") return [];

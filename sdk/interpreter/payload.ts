@@ -19,7 +19,7 @@ interface Part {
 }
 
 const mebibyte = 1024 * 1024;
-/** Sizes above which the worker warns, once for each. The service refuses more than 4 MiB by default. */
+/** The worker warns once at each of these sizes. By default, the service refuses more than 4 MiB. */
 const warningSizes = [3, 2, 1, 0.5].map((mib) => mib * mebibyte);
 /** A UTF-16 unit has at most 3 bytes in UTF-8. */
 const unitBytesMax = 3;
@@ -28,7 +28,7 @@ const encoder = new TextEncoder();
 export function bytesOf(value: unknown): number {
   const text = JSON.stringify(value) as string | undefined;
   if (text === undefined) return 0;
-  // Encoding makes a copy, so small texts are only estimated.
+  // Encoding makes a copy, so the size of a small string is only estimated.
   return text.length * unitBytesMax < (warningSizes.at(-1) as number) ? text.length : encoder.encode(text).length;
 }
 
@@ -38,7 +38,7 @@ export interface Sent {
   readonly patch: unknown;
 }
 
-/** @returns also a key, which is the same for all warnings of this run about this size */
+/** The warning about a large commit. Its key is the same for all warnings of this run about this size. */
 export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text: string, key: string] | undefined {
   if (warningSize(survey(patch as Json).bytesMax) === undefined) return undefined;
   const bytes = bytesOf(patch);
@@ -48,7 +48,7 @@ export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text
   return [`run ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${size}`];
 }
 
-/** A refusal for size, with the part that has caused it and whose limit it is. Other errors stay as they are. */
+/** Adds to a refusal for size which part has caused it, and who has set the limit. Other errors stay as they are. */
 export function explained(error: unknown, { patch, commit }: Sent): unknown {
   if (!isLasting(error) || (error.status !== 413 && error.code !== "too_many")) return error;
   const more = { status: error.status ?? 413, details: error.details, cause: error };
@@ -68,7 +68,7 @@ function limitOf(error: SlctError): string {
   return `${bytesMax > 0 ? `the limit is ${sizeText(bytesMax)}` : "the service takes less"}: ${sizeAdvice}`;
 }
 
-/** The highest of these sizes that `bytes` has reached. */
+/** The highest of the warning sizes that `bytes` has reached. */
 function warningSize(bytes: number): number | undefined {
   return warningSizes.find((step) => bytes >= step);
 }
@@ -107,7 +107,10 @@ export function fullestPart(commit: Commit): Part & { readonly values: number } 
   return { ...part, values: size };
 }
 
-/** The worker cannot tell here whether the nodes have that option, or whether it would help. */
+/**
+ * The advice names the option only as a hint, because the worker cannot tell here whether the nodes have it, or whether
+ * it would help.
+ */
 const storeNote = "Only inputs, results and signals can be large values, if the nodes have --values-to URL";
 const sizeAdvice = `store large values elsewhere, and keep only their names in the run. ${storeNote}`;
 

@@ -19,7 +19,7 @@ import type { HeldPlace, Run } from "./run.js";
 
 type Takes = NonNullable<RunningData["takes"]>;
 
-/** Takes that a run has not freed. Its data lists them, also those of rates. */
+/** The most takes that a run has not freed. Its data lists them all, including those of rates. */
 export const placesMax = 1000;
 
 export function isTake({ Op }: CaseBody): boolean {
@@ -31,7 +31,7 @@ export function withPlaceName(op: string, cases: readonly CaseBody[]): readonly 
   return cases.some(isTake) ? cases.map((one) => (isTake(one) ? { ...one, As: placeName(op) } : one)) : cases;
 }
 
-/** The code gets the answer of an operation, which may be a take. */
+/** Notes the place that the code gets with this entry, if the entry is the result of a take. */
 export function notePlace(run: Run, open: Open, entry: JournalEntry): void {
   const { isReplay, stored } = run;
   const take = open.kind === "select" ? open.cases[readAs(entry, "wait")?.case ?? -1] : undefined;
@@ -40,7 +40,7 @@ export function notePlace(run: Run, open: Open, entry: JournalEntry): void {
   run.code.places.set(open.op, { take, phase: known === "held" ? "new" : known === "spent" ? known : "lost" });
 }
 
-/** The next commit gives back the place of the select `op`, if the code still holds it. */
+/** Lets the next commit free the place of the select `op`, if the code still holds it. */
 export function freePlace(run: Run, op: string): void {
   const { stored, unstored } = run;
   const { places } = run.code;
@@ -51,7 +51,7 @@ export function freePlace(run: Run, op: string): void {
   if (phase === "lost" && run.selects.registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
 }
 
-/** An item of a map has ended. Its places end too, except those of the threads that it has left running. */
+/** Frees the places of an item of a map that has ended, except those of the branches that it has left running. */
 export function freePlacesOfItem(run: Run, item: string): void {
   for (const op of run.code.places.keys()) {
     if (!op.startsWith(`${item}.`)) continue;
@@ -66,7 +66,7 @@ export function hasPlace(run: Run, phase: HeldPlace["phase"]): boolean {
   return places.size > 0 && [...places.values()].some((place) => place.phase === phase);
 }
 
-/** A step begins. */
+/** Marks the new places as used, because a step begins. */
 export function usePlaces(run: Run): void {
   for (const place of run.code.places.values()) if (place.phase === "new") place.phase = "used";
 }
@@ -78,7 +78,7 @@ export function regainPlace(run: Run, op: string): void {
 
 /**
  * The `takes` of the next commit.
- * @param isBeforeStep a step begins only after the answer to this commit, so the rates must not count a new place yet
+ * @param isBeforeStep a step begins only after the response to this commit, so the rates must not count a new place yet
  */
 export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: boolean): Takes | undefined {
   if (!run.durable.needsNewWorker) return undefined;
@@ -90,7 +90,7 @@ export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: bo
   return Object.keys(takes).length > 0 ? takes : undefined;
 }
 
-/** Adds to the body of a commit what leads from the stored `takes` to these. */
+/** Adds `Spend` and `Free` to the body of a commit, for the difference between the stored `takes` and the new ones. */
 export function withPlaces<Body extends Pick<PatchBody, "Spend" | "Free">>(
   run: Run,
   body: Body,
@@ -109,7 +109,7 @@ export function withPlaces<Body extends Pick<PatchBody, "Spend" | "Free">>(
   };
 }
 
-/** The service has stored a commit. */
+/** Marks the places as spent that the commit which was just stored has spent. */
 export function notePlacesStored(run: Run): void {
   for (const [op, place] of run.code.places) if (run.stored.data.takes?.[op] === "spent") place.phase = "spent";
 }

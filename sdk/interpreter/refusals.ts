@@ -1,7 +1,8 @@
 /**
  * What follows when the service refuses a commit. Nothing of it is stored then.
  *
- * Most remedies run the code again from what is stored, with one thing changed. Steps that have ended do not run again.
+ * Most remedies execute the code again from what is stored, with one thing changed. Steps that have ended do not run
+ * again.
  */
 import type { ResultOut } from "../../protocol/responses.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -26,19 +27,24 @@ import { lostRetry, type DueStep } from "./steps.js";
 import { lostEntry } from "../../runs/format/attempts.js";
 
 export type Refusal =
-  /** It is too large, or the service does not take its content. `largest`: the operation that is to blame for its size. */
+  /**
+   * The commit is too large, or the service does not accept its content. `largest` is the operation that causes its
+   * size.
+   */
   | { readonly kind: "lasting"; readonly error: SlctError; readonly largest?: string | undefined }
-  /** A select that it withdraws has a result. */
+  /** A select that the commit withdraws has a result. */
   | { readonly kind: "resolved"; readonly result: ResultOut }
-  /** A channel that it makes or closes is closed. */
+  /** A channel that the commit makes or closes is closed already. */
   | { readonly kind: "channel"; readonly chan: string; readonly error: WrittenError }
-  /** A channel that it makes exists. `buffer` is what that channel has: the worker looks it up. */
+  /**
+   * A channel that the commit makes exists already. `buffer` is the buffer of that channel, which the worker looks up.
+   */
   | { readonly kind: "exists"; readonly make: MakeBody; readonly error: WrittenError; readonly buffer?: unknown }
-  /** Found before it is sent: see deadlocks.ts. */
+  /** A call would wait for ever. The worker finds this before it sends the commit: see deadlocks.ts. */
   | { readonly kind: "circle"; readonly effect: Effect; readonly error: WrittenError };
 
 export type Remedy =
-  /** `taken`: the select whose result the refusal has brought. */
+  /** Execute the code again. `taken` is the select whose result has come with the refusal. */
   | { readonly kind: "rewind"; readonly rewind: Rewind; readonly taken?: string }
   /** Store the end of the run without its input and journal. */
   | { readonly kind: "keepNothing" }
@@ -46,7 +52,7 @@ export type Remedy =
   | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** Store all changes in one commit. */
   | { readonly kind: "joinPortions" }
-  /** Send this commit, which leaves the select in the state. The next run drops its result. */
+  /** Send this commit, which leaves the select in the state. The next delivery drops its result. */
   | { readonly kind: "keepSelect"; readonly result: ResultOut; readonly commit: Commit }
   /** Send this commit, which does not make or close the channel. */
   | { readonly kind: "resend"; readonly commit: Commit }
@@ -60,7 +66,7 @@ export interface Rewind {
   readonly results: readonly ResultOut[];
 }
 
-/** Undefined if the error is no refusal of the commit. */
+/** The refusal that an error of the commit's request stands for. Undefined for all other errors. */
 export function refusalIn(error: unknown, sent: Sent): Refusal | undefined {
   const { request } = sent.commit;
   if (isLasting(error))
@@ -74,8 +80,8 @@ export function refusalIn(error: unknown, sent: Sent): Refusal | undefined {
 }
 
 /**
- * A refusal that may pass, or may come again for ever: by a proxy, a firewall, or for the rights of the token. Undefined for the
- * errors with which the service says that it is busy.
+ * Recognizes a refusal that may pass or may repeat for ever: by a proxy, by a firewall, or for the rights of the token.
+ * Undefined for the errors with which the service says that it is busy.
  */
 export function doubtfulRefusal(error: unknown): SlctError | undefined {
   if (!isSlctError(error, "bad_answer", "forbidden", "unreachable") || error.status === 429 || error.status === 503)
@@ -87,7 +93,7 @@ export function doubtfulRefusal(error: unknown): SlctError | undefined {
   return new SlctError(code, message, { ...(status !== undefined && { status }), details, cause: error });
 }
 
-/** The same for two commits of a run if its code has got no further between them. */
+/** A fingerprint that is the same for two commits of a run if its code has got no further between them. */
 export function placeOf(run: Run): string {
   return fingerprint([run.journal.entries.length, ...Array.from(run.durable.loops.values(), ({ n }) => n)].join());
 }
@@ -128,7 +134,8 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
     case "channel": {
       const isIt = (effect: Effect) => channelOf(effect) === refusal.chan;
       if (commit.effects.some(isIt)) return blame(run, isIt, refusal.error);
-      // If the code has not asked for it, somebody else has closed the result channel. The result in `Data` is the valid one.
+      // The code has not asked for this close, so somebody else has closed the run's result channel. The result in
+      // `Data` is the valid one.
       const Close = (body.Close ?? []).filter((one) => typeof one === "string" || one.Chan !== refusal.chan);
       return { kind: "resend", commit: changed(commit, { Close }) };
     }
@@ -142,12 +149,12 @@ function changed(commit: Commit, members: Request["body"]): Commit {
   return { ...commit, request: { body: { ...body, ...members }, covered } };
 }
 
-/** The code runs again, and the select `op` waits for another value. */
+/** Lets the code execute again, so that the select `op` refuses its value and waits for another one. */
 export function withoutValue(run: Run, op: string, error: WrittenError): Rewind {
   return rewind(run, { refused: new Map(run.origin.refused).set(op, error) }).rewind;
 }
 
-/** The code gets the error where it has asked for an effect. */
+/** Lets the code execute again, and get the error at the effect that has caused it. */
 function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError): Remedy {
   // If several effects match, the last one is blamed. If it was another one, the next commit is refused too.
   const [op] = [...run.unstored.effects].findLast(([, effect]) => isIt(effect)) ?? [];
@@ -167,15 +174,15 @@ function withoutBytes({ origin, journal, unstored }: Run, op: string | undefined
   return { ...entry, value: {}, lost: `${what}. To use it, ${storeAdvice}. Then retry the run from this step` };
 }
 
-/** A part with fewer values is not why a commit has too many. */
+/** A part with fewer values than this is not the reason why a commit has too many. */
 const blamedValuesMin = 1000;
 
-/** If one effect has too many values, or a step that has just ended: an error takes its place. */
+/** If one effect, or the result of a step that has just ended, has too many values, an error replaces it. */
 function withoutFullest(run: Run, commit: Commit): Remedy | undefined {
   const { effect, op, ...part } = fullestPart(commit);
   if (part.values < blamedValuesMin) return undefined;
   const error = writeError(new SlctError("not_durable", tooMany(part)));
-  // A commit may have a copy of a start.
+  // A commit may hold a copy of a start, so starts are compared by their IDs.
   const isSame = (one: Effect) =>
     one.kind === "spawn" && effect?.kind === "spawn" ? one.spawn.id === effect.spawn.id : one === effect;
   if (effect) return blame(run, isSame, error);
@@ -209,13 +216,13 @@ function rewind(
 
 /**
  * The stored data with the results of steps since then, so that a finished one does not run again.
- * @param results of two for one step, the later one counts
+ * @param results if a step has two results, the later one counts
  */
 function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored.ended.values()]): RunningData {
   const { data } = run.stored;
   if (run.unstored.ended.size === 0) return data;
   const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
-  // No worker that has the run in memory must continue without them.
+  // The higher `turn` makes a worker that has the run in memory replay it, so that it gets these results.
   return { ...data, turn: run.commits.turns + 1, ended: [...ended.values()] };
 }
 
@@ -226,7 +233,7 @@ export interface Loss {
   readonly outgoing: Outgoing;
 }
 
-/** Bytes of a result that is kept although its commit was too large. */
+/** After a commit that was too large, the worker saves only the results with at most this many bytes. */
 const smallResultMax = 64 * 1024;
 
 /** What a worker stores before it leaves: the results of steps, and the attempts that it has lost. */
@@ -248,7 +255,10 @@ export function hasThrownBug(run: Run): boolean {
   return given !== undefined && isOperation(given.op) && !isBuiltIn(origin.workflow);
 }
 
-/** The stored data with what the code has got since. A replay of `added` makes the effects that are not stored. */
+/**
+ * The stored data, and the entries that the code has got since then (`added`). A replay of those entries makes the
+ * unstored effects again.
+ */
 export function withGiven(run: Run, stored: RunningData): { data: RunningData; added: readonly JournalEntry[] } {
   const known = new Journal(stored.journal, false);
   const loops = new Map(Object.entries(stored.loops ?? {}));

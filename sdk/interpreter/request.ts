@@ -39,17 +39,20 @@ export type Published = ReadonlyMap<string, Batch>;
 /** What the run itself stores with a commit. */
 export interface Content {
   readonly data: RunningData | DoneData;
-  /** For the journal of the state, if the run uses it: then `data.journal` is not part of `Data`. */
+  /** The change to the journal of the state, if the run uses that. Then `data.journal` is not part of `Data`. */
   readonly journal?: JournalChange;
-  /** What is stored in place of these two, if values are in the journal. */
+  /** What is stored in place of `data` and `journal`, if large values have moved into the journal. */
   readonly spilled?: Spilled<RunningData | DoneData>;
-  /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
+  /**
+   * The steps that run at most once, and may begin after this commit. They are stored in `ended` as lost, until their
+   * results replace that.
+   */
   readonly begun: readonly JournalEntry[];
   /** The label by which filters find the run. */
   readonly mark: Mark | undefined;
-  /** Only set if they have changed. */
+  /** The variables, if they have changed. */
   readonly vars?: Vars;
-  /** Only set if variables have changed them. */
+  /** The labels, if variables have changed them. */
   readonly labels?: Labels | undefined;
   readonly add: readonly SelectBody[];
   readonly cancel: readonly string[];
@@ -66,14 +69,14 @@ export type LimitNotices = Pick<PatchBody, "Spend" | "Free" | "Rest">;
 
 /** What a request needs besides its content. */
 export interface Setting {
-  /** Those that the state has. Undefined if the cluster may not store labels yet. */
+  /** The labels that the state has. Undefined if the cluster may not store labels yet. */
   readonly labels?: Labels | undefined;
-  /** That of the state. The runs that it starts get it too. */
+  /** The callback of the state. The children of the run get it too. */
   readonly callback?: CallbackBody | null | undefined;
   readonly notices?: LimitNotices | undefined;
   /** The children that end with a part of the run, by their IDs. */
   readonly ownedChildren?: ReadonlyMap<string, ChildOwner> | undefined;
-  /** That of the state, if it is an object. */
+  /** The `AtEnd` of the state, if the run is an object. */
   readonly atEnd?: readonly CloseItem[] | undefined;
   /** The cluster has limits in its engine. */
   readonly hasTakes?: boolean | undefined;
@@ -84,11 +87,11 @@ export interface Setting {
   readonly isEncoded?: boolean;
 }
 
-/** The service takes so many names at once. Other channels stay until `client.collect`. */
+/** The service takes this many channel names in one list. Further channels stay until `client.collect` removes them. */
 const namesMax = 1024;
 /**
- * The service creates at most 1,024 states at once. Only the answer to a callback can have more messages than this: then they
- * create their objects themselves.
+ * The service creates at most 1,024 states at once, and a message can be two. Only the response to a callback can have
+ * more messages than this. Then the messages create their objects themselves.
  */
 const messagesMax = 512;
 
@@ -106,7 +109,7 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
   const states = startedBy(id, effects, setting);
   for (const state of states) covered.set(state, "value");
   const own = ownedBy(id, content, setting);
-  // An answer that is owned and given up at once goes after the retention time, even if the run continues.
+  // A reply channel that is owned and given up at once is deleted after the retention time, even if the run continues.
   const disown = [...own.filter((chan) => isReplyOf(id, chan)), ...content.disown];
   for (const one of add.flatMap(({ Cases }) => Cases ?? []))
     if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
@@ -204,9 +207,9 @@ function ownedBy(id: string, { data, add, effects, published }: Content, { hasRe
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
     ...closed.filter((chan) => chan === inboxChannel(id) || isReplyOf(id, chan)),
-    // The answer then outlives the run that gives it.
+    // The asking run owns the reply channel too, so that the reply outlives the run that gives it.
     ...(hasReferences ? cases.flatMap((one) => replyChannelFor(one) ?? []) : []),
-    // Older clients do not say it when they start a run.
+    // Not every client gives a run these channels when it starts it, so the end of the run does.
     ...("result" in data ? ownChannels(id) : []),
   ]);
   return [...own].slice(0, namesMax);

@@ -1,7 +1,7 @@
 /**
  * The state of the interpreter: one run, as it is stored and as far as its code has got since then.
  *
- * Only the files of this folder change it. The code itself changes `vars` and `headers`.
+ * Only the files of this folder change the record, except that the workflow's code changes `vars` and `headers`.
  */
 import type { MapNote } from "../../runs/format/run.js";
 import type { Json, ResultOut, SelectOut } from "../../protocol/responses.js";
@@ -39,10 +39,13 @@ import { Takeover, type Left } from "./takeover.js";
  */
 export type Phase =
   | { readonly is: "new" | "running" }
-  /** The code has thrown. Its threads stop, and then it undoes. In `legacyCompensation` they go on: see earlier.ts. */
+  /**
+   * The code has thrown. First its other branches stop, and then its compensations execute. In `legacyCompensation` the
+   * branches continue: see earlier/replay.ts.
+   */
   | { readonly is: "stopping" | "undoing" | "legacyCompensation"; readonly causes: readonly string[] }
   | { readonly is: "ended"; readonly outcome: Completion; readonly causes: readonly string[] | undefined }
-  /** Every further run of this code would meet the error. Nothing may be stored. */
+  /** Each further execution of this code would meet the same error, so nothing may be stored. */
   | {
       readonly is: "broken";
       readonly error: SlctError;
@@ -50,9 +53,9 @@ export type Phase =
       readonly isInReplay: boolean;
     };
 
-/** See clock.ts. Times of the log, in unix ms. */
+/** The times that the code sees: see clock.ts. All are times of the log, in unix ms. */
 export interface Clock {
-  /** That of the current turn. */
+  /** The time of the current turn. */
   readonly turn: TurnTime;
   /** The latest time that any turn has had. */
   latestMs: number;
@@ -220,9 +223,12 @@ export interface WorkerTime {
   skewMs: number;
 }
 
-/** What has come of the refusals since the last commit was stored. */
+/** What the service has refused since the last commit was stored. */
 export interface RefusalState {
-  /** The service has refused the last commit for its size or content, so a rescue leaves out large results. */
+  /**
+   * The service has refused the last commit for its size or content. So the worker leaves out large results when it
+   * saves its work (`rescueOf`).
+   */
   readonly isTooMuch: boolean;
   /** The code was told of such a refusal. */
   readonly isTold: boolean;
@@ -232,21 +238,24 @@ export const noRefusals: RefusalState = { isTooMuch: false, isTold: false };
 
 export type OlderWay = NonNullable<RunningData["older"]>[number];
 
-/** The run comes from the code of another version. */
+/** The run moves to this version from another version of its workflow. */
 export interface Move {
   readonly from: string;
-  /** That code may have got further than the journal says, and begun a step there. */
+  /** The code of that version may have got further than the journal says, and may have begun a step there. */
   readonly isAhead: boolean;
 }
 
 export interface HeldValue {
-  /** How far the branch has come with it. `tried`: it may have had an effect, but no work has ended. */
+  /**
+   * How far the branch has got with the value. With `tried` the value may have had an effect, but no work on it has
+   * ended.
+   */
   readonly use: "none" | "tried" | "begun";
-  /** The operations that are stopped. */
+  /** The operations of the branch that are being stopped. */
   readonly waits: readonly string[];
 }
 
-/** See places.ts. */
+/** A place that the code holds at a limit. places.ts explains the phases. */
 export interface HeldPlace {
   readonly take: CaseBody;
   phase: "lost" | "new" | "used" | "spent";
@@ -256,42 +265,48 @@ export interface CompensationTurn {
   readonly number: number;
   /** The operations that the compensation has asked for. */
   readonly asked: string[];
-  /** If it is put off at its mark: how many operations its scopes had there. */
+  /** Set if a retry postpones the compensation at its mark: how many operations each of its scopes had there. */
   readonly counts: { readonly [path: string]: number } | undefined;
 }
 
 /** What earlier workers may have begun without an entry in the journal: see begun.ts. */
 export interface MayHaveBegun {
-  /** By operation. */
+  /** The steps that may have begun, by operation. */
   readonly steps: Map<string, Begun | LeaseStep>;
   /** See {@link RunningData.next}. */
   readonly next: readonly string[];
 }
 
-/** The selects of the state while a worker holds it. One that has a result stays there until the run is put back. */
+/**
+ * Counts the selects of the state while a worker holds it. A select with a result stays in the state until the final
+ * commit.
+ */
 export interface SelectCount {
   count: number;
-  /** Those that had a result at the hand-out. A put-back removes only these. */
+  /** The number of selects that had a result at the delivery. The final commit removes only these. */
   delivered: number;
 }
 
-/** The run when a commit was full. The lists have the keys of its {@link Changes}. */
+/** The run at the moment when a commit was full. The lists hold keys of the {@link Changes} that this commit stores. */
 export interface PartialCommit extends Readonly<Record<PartialCommitList, readonly string[]>> {
   readonly data: RunningData;
   readonly registered: ReadonlyMap<string, string>;
-  /** Steps with one attempt that had begun. */
+  /** The steps with one attempt that had begun at that moment. */
   readonly begun: readonly JournalEntry[];
 }
 
 export const partialCommitLists = ["ended", "effects", "cancels", "bound", "disowned"] as const;
 export type PartialCommitList = (typeof partialCommitLists)[number];
 
-/** What a commit has so far. */
+/** The size of a commit so far. */
 export interface CommitSize {
-  /** Effects, children to cancel, and channels to give up. */
+  /** The number of effects, children to cancel, and channels to give up. */
   items: number;
   weight: number;
-  /** Values that `weight` does not count yet. Most commits have only one, and nobody asks for its weight. */
+  /**
+   * The values that `weight` does not count yet. They are weighed only on demand, because most commits have a single
+   * one.
+   */
   readonly unweighed: unknown[];
 }
 
@@ -304,7 +319,9 @@ export type Vars = { readonly [name: string]: Json };
 export interface Snapshot {
   readonly data: RunningData;
   readonly vars: Vars;
-  /** Labels of the selects of the state, by ID. One with a result stays here until the result is delivered. */
+  /**
+   * The labels of the selects of the state, by ID. A select with a result stays here until that result is delivered.
+   */
   readonly registered: ReadonlyMap<string, string>;
   readonly spill?: Spill | undefined;
 }
@@ -316,29 +333,29 @@ export interface Origin extends Snapshot {
   /** The stored selects, if the run moves to this version now. */
   readonly migrating?: readonly SelectOut[] | undefined;
   readonly move?: Move | undefined;
-  /** Its version was chosen now, and is not stored yet. */
+  /** The run was started without a version. This worker has just chosen one, and has not stored it yet. */
   readonly isPinned?: true | undefined;
-  /** Selects of the earlier version that are withdrawn. */
+  /** The selects of the earlier version that the run withdraws. */
   readonly left?: Left;
-  /** Effects that the service has refused, and selects whose values their schemas have, by operation. */
+  /** The errors for effects that the service has refused, and for values that a schema has refused, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
   readonly isProbe?: true;
-  /** The probe is that of way-out.ts. */
+  /** The probe looks for the steps that a bug has executed on its way out: see way-out.ts. */
   readonly findsWayOut?: true;
   /** The selects of the state, if the cluster can replace one. */
   readonly selects?: readonly SelectOut[] | undefined;
   readonly mayHaveBegun?: MayHaveBegun | undefined;
   /** The steps that this worker has begun right after a wait, in any run of this code. See {@link RunningData.next}. */
   readonly firstSteps?: ReadonlySet<string> | undefined;
-  /** All its changes reach the service in one request, as the answer to a callback. */
+  /** All changes of the run reach the service in one request, as the response to a callback. */
   readonly hasOneCommit?: boolean;
   /** The cluster has the choice `timely`. */
   readonly hasTimely?: boolean;
-  /** After a refusal: those of the run before. */
+  /** If the code executes again after a refused commit, these three members keep the values of its last execution. */
   readonly selectCount?: SelectCount;
   readonly refusals?: RefusalState;
   readonly skewMs?: number;
-  /** It notes nothing for its timeline, and its end keeps only what a retry needs. */
+  /** With `result`, the run notes nothing for its timeline, and its end keeps only what a retry needs. */
   readonly keep?: "timeline" | "result" | undefined;
   /** The name of the worker. */
   readonly worker?: string | undefined;
@@ -351,7 +368,7 @@ export interface OpenMap {
   readonly counts: { -readonly [K in keyof MapNote]: MapNote[K] };
 }
 
-/** A process without its code. */
+/** What the interpreter needs of a workflow. `ProcessDefinition` in workflow/definition.ts explains the flags. */
 export interface Definition {
   readonly name: string;
   readonly version: string;
@@ -367,7 +384,7 @@ export interface Definition {
   readonly keepsOlderWays?: true;
 }
 
-/** What has happened since the last put-back. */
+/** What has happened since the last commit. */
 export interface Changes {
   readonly results: ResultOut[];
   /** The entries that the code has got, also those that a loop has dropped since. */
@@ -375,40 +392,45 @@ export interface Changes {
   /** Entries of the steps that have ended, by operation. */
   readonly ended: Map<string, JournalEntry>;
   readonly effects: Map<string, Effect>;
-  /** Selects to withdraw. */
+  /** The selects that the next commit withdraws. */
   readonly cancels: Set<string>;
-  /** Selects that were interrupted. A value that one of them has received must not be lost. */
+  /** The selects that were interrupted. If one of them has received a value meanwhile, that value must not be lost. */
   readonly interrupted: Set<string>;
-  /** Withdrawn selects whose results this run of the code, or an earlier one, has dealt with. */
+  /** The withdrawn selects whose results this execution of the code, or an earlier one, has dealt with. */
   readonly handled: Set<string>;
-  /** Called processes to cancel, because the iteration that called them has ended. */
+  /** The children to cancel, because the part of the run that owns them has ended. */
   readonly bound: Set<string>;
-  /** Channels that only iterations which have ended could use. */
+  /** The channels to give up, because only iterations that have ended could use them. */
   readonly disowned: Set<string>;
-  /** Takes whose places the code has freed before the rates have counted them. */
+  /** The takes whose places the code has freed before the rates have counted them. */
   readonly spent: Set<string>;
   /** Something that these lists do not show must be stored before a step begins. Only changes.ts sets it. */
   readonly mustCommit: boolean;
-  /** Of those behind the last portion. */
+  /** The size of the changes that no partial commit has yet. */
   size: CommitSize;
 }
 
-/** A change outside of the run that is made together with a put-back. The service may refuse it. */
+/** A change outside of the run, which the service makes together with a commit. The service may refuse it. */
 export type Effect =
   | { readonly kind: "make"; readonly make: MakeBody }
-  /** `unlessFailed`: a commit that fails the run leaves it out, and a retry does not find it in the journal. */
+  /**
+   * With `unlessFailed`, a commit that fails the run leaves the close out, so a retry does not find it in the journal.
+   */
   | { readonly kind: "close"; readonly close: CloseItem; readonly unlessFailed?: boolean }
   | { readonly kind: "spawn"; readonly spawn: Spawn };
 
 /** The timer for the next attempt of a step, until the service has it. */
 export interface Timer {
   readonly time: { readonly After: number } | { readonly At: number };
-  /** `time` counts from the commit after so many. A later commit uses `dueAt`, by the clock of the worker. */
+  /**
+   * The number of the run's commits when the timer was made. Only the next commit may use `time`. A later one uses
+   * `dueAt`, which is a time of the worker's clock.
+   */
   readonly turn: number;
   readonly dueAt: number;
 }
 
-/** agenda.ts says what each of these does. */
+/** One thing that the run has to deal with. `perform` in agenda.ts handles each kind. */
 export type AgendaItem =
   | { readonly kind: "replay"; readonly at: number }
   | { readonly kind: "result"; readonly result: ResultOut; readonly isDelivered: boolean }
@@ -418,19 +440,22 @@ export type AgendaItem =
 
 export interface Probe {
   readonly asked: Map<string, Operation>;
-  /** For each of them, the operation whose result began the turn in which the code asked for it. */
+  /** For each asked operation: the operation whose result began the turn in which the code asked for it. */
   readonly turns: Map<string, string>;
-  /** By operation: where it has let the code throw, and whether the code has then asked for what the run has there. */
+  /**
+   * The operations at which the probe has let the code throw. `isPassed` says whether the code has then asked for what
+   * the run has recorded there.
+   */
   readonly thrown: Map<string, { readonly recorded: string | undefined; isPassed: boolean }>;
-  /** Entries of the journal that the code did not wait for. */
+  /** The operations in the journal that the code did not wait for. */
   readonly unasked: Set<string>;
-  /** IDs of the processes that it has started, by operation. */
+  /** The IDs of the children that the code has started, by operation. */
   readonly spawned: Map<string, string>;
-  /** The older ways that it has taken, each with the size of `asked` at its first call. */
+  /** The old branches of `p.since` that the code has taken, each with the size of `asked` at its first call. */
   readonly older: Map<OlderWay, number>;
 }
 
-/** A run whose code has not begun. It has its journal to replay. */
+/** Makes a run whose code has not begun. Its first task is the replay of its journal. */
 export function newRun(origin: Origin): Run {
   const { data, vars, registered, left } = origin;
   // Without a commit, another worker could choose another version after a crash, and give its steps the same keys.
@@ -552,12 +577,15 @@ export function emptyCommitSize(): CommitSize {
   return { items: 0, weight: 0, unweighed: [] };
 }
 
-/** Whether all that the code does now is stored already. The replay of a portion does more than its journal has. */
+/**
+ * Whether all that the code does now is stored already. That is false in the replay of a partial commit, where the code
+ * gets further than its journal.
+ */
 export function isRecorded({ isReplay, origin }: Run): boolean {
   return isReplay && origin.data.partial === undefined;
 }
 
-/** Changes with each commit, and with each step that ends. */
+/** A string that changes with each commit, and with each step that ends. */
 export function progressOf(run: Run): string {
   return `${run.commits.turns}.${run.unstored.ended.size}`;
 }
@@ -574,12 +602,12 @@ export function brokenBy({ phase }: Run): SlctError | undefined {
   return phase.is === "broken" ? phase.error : undefined;
 }
 
-/** Undefined unless the code has thrown. */
+/** The operations whose errors the code has thrown. Undefined unless the code has thrown. */
 export function thrownBy({ phase }: Run): readonly string[] | undefined {
   return "causes" in phase ? phase.causes : undefined;
 }
 
-/** The cancellation of the run, or the end of its time. */
+/** The error that has interrupted the run: its cancellation or its timeout. */
 export function interruptionOf(run: Run): Error | undefined {
   return run.code.main.branch.cancellation.reason;
 }
@@ -594,12 +622,12 @@ export interface Ending {
   readonly owed?: Owed | undefined;
 }
 
-/** It ended with an error, and nobody had cancelled it. */
+/** Whether the run has ended with an error although nobody had cancelled it. */
 export function hasFailed(run: Run): boolean {
   return "error" in (outcomeOf(run) ?? {}) && !isCancelled(run);
 }
 
-/** Whether the SDK has written its code: it is a queue, an object or a message. */
+/** Whether the SDK has written the code of this workflow, as for a queue, an object or a message. */
 export function isBuiltIn({ mustEnd, eager }: Definition): boolean {
   return mustEnd ?? eager ?? false;
 }

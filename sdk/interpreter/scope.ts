@@ -1,9 +1,9 @@
 /**
  * The names of operations.
  *
- * An operation is named by its place in the code: `3` is the third operation of the main function, `3.2` the second one
- * in the thread that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of an
- * old iteration can be found by their names, and dropped.
+ * An operation is named by its position in the code: `3` is the third operation of the main function, `3.2` the second
+ * one in the branch that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of
+ * an old iteration can be found by their names, and dropped.
  */
 import type { Epoch, Moment } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
@@ -11,31 +11,36 @@ import type { Branch } from "./cancellation.js";
 
 /** A part of the code that numbers its own operations: the main function, a thread, or an iteration of a loop. */
 export interface Scope {
-  /** Prefix of the names of its operations. Empty for the main function. */
+  /** The prefix of the names of its operations. It is empty for the main function. */
   readonly path: string;
   readonly parent: Scope | undefined;
-  /** Number of operations so far. */
+  /** The number of operations that its code has asked for. */
   count: number;
-  /** Its iteration or thread is over. Operations that it still asks for never end. */
+  /** The iteration or branch is over. Operations that its code still asks for never end. */
   ended: boolean;
   readonly inLoop: boolean;
   /** The loop that runs in this scope. Until it ends, only the body of the loop may ask for operations. */
   loop: string | undefined;
   readonly branch: Branch;
-  /** It is the body of a `p.scope`. */
+  /** The scope is the body of a `p.scope`. */
   isPart?: true;
-  /** It numbers the items of a `p.map`. */
+  /** The scope numbers the items of a `p.map`. */
   isMap?: true;
-  /** Of an iteration: the number of results that the code had got when it began, and the epoch and the time of that turn. */
+  /**
+   * Set for an iteration: the number of results that the code had got when it began, and the epoch and the time of that
+   * turn.
+   */
   begun?: { readonly resultCount: number; readonly epoch: Epoch; readonly time: TurnTime };
 }
 
-/** See clock.ts. */
+/** The time of a turn: see clock.ts. */
 export interface TurnTime extends Moment {
   readonly now: number;
 }
 
-/** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */
+/**
+ * The ID of a select has at most 256 characters, and the timer of a retry adds a suffix to the name of its operation.
+ */
 const opLengthMax = 240;
 
 export function newScope(path: string, branch: Branch, parent?: Scope): Scope {
@@ -47,7 +52,7 @@ export function beginPart(scope: Scope): void {
   scope.isPart = true;
 }
 
-/** The begin of the innermost iteration around `scope` that has begun in this turn. */
+/** The record of the innermost iteration around `scope` that has begun in this turn, if there is one. */
 export function begunNow({ resultCount }: { readonly resultCount: number }, scope: Scope): Scope["begun"] {
   for (let around: Scope | undefined = scope; around?.inLoop; around = around.parent)
     if (around.begun?.resultCount === resultCount) return around.begun;
@@ -62,7 +67,10 @@ export function isInPart({ isPart, isMap, parent }: Scope): boolean {
   return isPart ?? isMap ?? (parent !== undefined && isInPart(parent));
 }
 
-/** The operation under which the nearest `p.scope` keeps what is spawned here. A loop in between would forget it. */
+/**
+ * The name under which the nearest `p.scope` owns the children that are spawned here. Undefined if a loop lies in
+ * between, because its iteration would forget them.
+ */
 export function spawnsOf({ isPart, path, parent }: Scope): string | undefined {
   if (isPart) return `${path}.spawned`;
   return parent && !/@\d+$/.test(path) ? spawnsOf(parent) : undefined;

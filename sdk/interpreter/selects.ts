@@ -12,16 +12,24 @@ import type { OpenSelect } from "./open.js";
 import { withPlaceName } from "./places.js";
 import type { Run, Timer } from "./run.js";
 
-/** What the service takes, with the select for the cancellation. */
+/** The most selects that the service allows in a state, including the one for the cancellation. */
 export const selectsMax = 1024;
-/** If not all fit, timers fill the state only so far. */
+/** If not all selects fit, the timers of steps fill the state only up to this number. */
 const filledByTimersMax = 768;
-/** The timers of more steps fire at whole seconds, so that their attempts share commits. */
+/**
+ * If more steps than this wait for a retry, their timers fire at whole seconds, so that their attempts share commits.
+ */
 const exactTimersMax = 100;
-/** The calls that a wide run watches at a time. The service writes all selects of a state again when one of them fires. */
+/**
+ * The most calls that a wide run watches at a time. The service writes all selects of a state again when one of them
+ * fires.
+ */
 const watchedCallsMax = 256;
 
-/** What the service does not have yet, without the selects that wait for a lost place. The takes of those places go first. */
+/**
+ * The selects that the service does not have yet, without those that wait for a lost place. `retakes` take those places
+ * again, and go first.
+ */
 interface Queues {
   readonly retakes: readonly SelectBody[];
   readonly newWaits: ReadonlySet<OpenSelect>;
@@ -51,7 +59,7 @@ function roomOf(run: Run, queues: Queues, keepsLock: boolean): Room {
   const allFit = !isWide && used + newWaits.size + timers.size + newCalls.size <= selectsMax;
   const within = (wanted: number, room: number) => Math.max(0, allFit ? wanted : Math.min(wanted, room));
   const waits = within(newWaits.size, selectsMax - used);
-  // One timer always may, or a run with many long waits would never try its steps again.
+  // One timer always gets room, or a run with many long waits would never try its steps again.
   const roomForTimers = Math.min(Math.max(filledByTimersMax - used - waits, 1), selectsMax - used - waits);
   const due = within(timers.size, roomForTimers);
   const roomForCalls = Math.min(watchedCallsMax - run.open.watchedCalls.size, selectsMax - used - waits - due);
@@ -64,7 +72,10 @@ export function hasSelectsToAdd(run: Run): boolean {
   return retakes + waits + timers + calls > 0;
 }
 
-/** Whether selects wait for room that a put-back would make, with a result that brings the run back at once. */
+/**
+ * Whether selects wait for room that only a final commit can make. The state then has a new result, so the run is
+ * delivered again at once.
+ */
 export function needsCommit(run: Run): boolean {
   const { open } = run;
   const { selectCount } = run.selects;
@@ -113,7 +124,7 @@ function choiceOf(run: Run, select: OpenSelect, { Cases }: SelectBody): SelectBo
   const { isWide } = run.selects;
   if (select.choice === "order" || select.cases.length < 2) return select.choice;
   if (run.origin.hasTimely && Cases?.some(mayBeOverdue)) return "timely";
-  // A call that has waited in the queue may find both its result and the end of its time.
+  // A call that has waited in the queue may find both its result and its timeout ready. The result must win.
   return isWide && run.open.newCalls.has(select) ? "order" : select.choice;
 }
 

@@ -1,5 +1,6 @@
 /**
- * `p.since`: whether a run takes the way of a version, or keeps the older one.
+ * `p.since`: whether a run takes the new branch of a version, or keeps the old branch. The names here call a branch a
+ * "way".
  *
  * A call has no operation and no entry, so it can be deleted later. Only the move of a run to a newer version notes something:
  * the calls that the run had passed. The move ends with its first commit, and no step begins before that.
@@ -22,7 +23,7 @@ export function takesNewWay(run: Run, scope: Scope, version: string): boolean {
   return false;
 }
 
-/** The move of the run, until it is stored. */
+/** The move of the run to this version. Undefined once a commit has stored it. */
 export function moveOf(run: Run): Move | undefined {
   const { origin } = run;
   return run.commits.turns === origin.data.turn ? origin.move : undefined;
@@ -33,15 +34,16 @@ export function hasChangesOf(version: string, since: string): boolean {
   return version === since || isOlder(since, version);
 }
 
-/** The next iteration of this loop takes the new ways. */
+/** Lets the next iteration of this loop take the new branches. */
 export function forgetOlderWays(run: Run, loop: string): void {
   if (run.durable.older.length > 0)
     run.durable.older = run.durable.older.filter(({ at }) => !at.startsWith(`${loop}@`));
 }
 
 /**
- * Gives the data of a retry, reset or fork the older ways that it needs. Steps that keep their idempotency keys need all of
- * them. With new keys, a way stays only if the run keeps something that the code has asked for after the call.
+ * Gives the data of a retry, reset or fork the old branches that it needs. Steps that keep their idempotency keys need
+ * all of them. With new keys, an old branch stays only if the run keeps something that the code has asked for after the
+ * call.
  * @param probed the last probe of complete-retry.ts
  */
 export function withOlderWays(probed: Run, data: RunningData): RunningData {
@@ -55,24 +57,27 @@ export function withOlderWays(probed: Run, data: RunningData): RunningData {
   return { ...data, older: older.length > 0 ? older : undefined };
 }
 
-/** Whether the rewind that a worker completes repeats work. A run that has undone its work begins again with another seed. */
+/**
+ * Whether the rewind that a worker completes repeats work with new idempotency keys. A run that has compensated its
+ * work begins again with another seed.
+ */
 export function hasNewKeys({ retried, gaps }: RunningData): boolean {
   return !retried?.isOwed && (retried?.keys === retried?.round || gaps?.at === 0);
 }
 
-/** Whether code without the changes of `version` has come to this place, or may have. */
+/** Whether code without the changes of `version` has passed this point, or may have. */
 function hasPassed(run: Run, version: string): boolean {
   const from = passedBy(run);
   return from !== undefined && !hasChangesOf(from, version);
 }
 
-/** The earlier version whose code has come to this place, or may have. */
+/** The earlier version whose code has passed this point, or may have. */
 export function passedBy(run: Run): string | undefined {
   const move = moveOf(run);
   return move && (run.isReplay || move.isAhead) ? move.from : undefined;
 }
 
-/** `4@17.` for `4@17.2`. Empty outside of loops. */
+/** The prefix of the iteration around an operation, such as `4@17.` for `4@17.2`. It is empty outside of loops. */
 export function iterationOf(op: string): string {
   return /^.*@\d+\./.exec(op)?.[0] ?? "";
 }

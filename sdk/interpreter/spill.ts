@@ -21,9 +21,9 @@ import { lengthOf } from "./journal.js";
 
 /** What the journal of the state has besides the entries of the interpreter. */
 export interface Spill {
-  /** In their order, each with the number of the interpreter's entries before it. */
+  /** The spill entries in their order, each with the number of the interpreter's entries before it. */
   readonly placed: readonly Placed[];
-  /** By key. An entry that none of them has is no longer needed. */
+  /** The spilled values by key. A stored entry that none of them lists is no longer needed. */
   readonly values: ReadonlyMap<string, Held>;
 }
 
@@ -37,19 +37,23 @@ interface Held {
   readonly entries: readonly SpillEntry[];
 }
 
-/** The members of the data, or of the frame of a loop, that spill together. */
+/** The fields of the data, or of the frame of a loop, that spill together. */
 type Value = Readonly<Record<string, unknown>>;
 
-/** JSON text of an input or a carry that is kept in `Data`. */
+/** The most characters of JSON in an input or a carry that is kept in `Data`. */
 const inDataMax = 4 * 1024;
 /** After so many changes a value is stored whole again. */
 const changesMax = 500;
-/** Entries that one commit writes again, to remove those that are no longer needed. */
+/** The most entries that one commit writes again in order to remove those that are no longer needed. */
 const movedMax = { entries: 200, length: 256 * 1024 } as const;
 
 export const noSpill: Spill = { placed: [], values: new Map() };
 
-/** @param data as `joined` gives it. @param spilled as it is stored */
+/**
+ * Separates the spill entries from the journal of a stored run.
+ * @param data as `joined` gives it
+ * @param spilled the field of that name, as it is stored
+ */
 export function withoutSpill(
   data: RunningData,
   spilled: StoredData["spilled"] = {},
@@ -80,7 +84,10 @@ export function hasLargeValue(parts: Parts): boolean {
   return valuesOf(parts).some(([, value]) => JSON.stringify(value).length > inDataMax);
 }
 
-/** Undefined if the value stays in `Data`. */
+/**
+ * The entries that store this value: the stored ones with a change, or one new entry. Undefined if the value stays in
+ * `Data`.
+ */
 function heldFor(key: string, value: Value, before: Held | undefined): Held | undefined {
   const isSame = (name: string) => value[name] === before?.value[name];
   if (before && Object.keys(before.value).every(isSame) && Object.keys(value).every(isSame)) return before;
@@ -91,7 +98,7 @@ function heldFor(key: string, value: Value, before: Held | undefined): Held | un
   const changes = changesOf(before.value as Json, value as Json);
   if (changes.length === 0) return { ...before, value };
   const entries = [...before.entries, spillEntry(key, { changes })];
-  // A reader takes the input from one entry.
+  // The input is always stored whole, because readers take it from one entry.
   return key === inputKey || entries.length > changesMax || sumOf(entries) > 2 * length ? whole : { value, entries };
 }
 
@@ -104,7 +111,10 @@ export interface Spilled<Data> {
   readonly spill: Spill;
 }
 
-/** @param entries the whole journal of the interpreter, of which the first `keep` are stored */
+/**
+ * Moves the large values of `data` into the journal.
+ * @param entries the whole journal of the interpreter, of which the first `keep` are stored
+ */
 export function spilled<Data extends StoredData>(
   before: Spill,
   data: Data,

@@ -33,7 +33,10 @@ import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } f
 export interface DueStep {
   readonly step: OpenStep;
   readonly attempt: number;
-  /** The result, if the step ended in an earlier run of the code that could not be stored. It does not run again. */
+  /**
+   * The result, if the step has ended in an earlier execution of the code whose commit was not stored. Then the step
+   * does not run again.
+   */
   readonly known: StepResult | undefined;
   /** The last details that the previous attempt reported and that were stored. */
   readonly lastDetails: Json | undefined;
@@ -48,13 +51,16 @@ export type StepResult =
 export type NextAttempt = { readonly After: number } | { readonly At: number };
 
 export function newStep(run: Run, named: Named, name: string, policy: Policy): OpenStep {
-  // A step that was settled by hand has its outcome.
+  // A step that an operator has settled has its outcome, so it is no longer exhausted.
   const isExhausted = run.durable.retries.get(named.op)?.isExhausted === true && !run.durable.ended.has(named.op);
   const state = isExhausted || isSleeping(run, named.op) ? "sleeping" : "due";
   return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false, isExhausted };
 }
 
-/** Whether a stored step waits for its timer. If the state has had no room for that, it joins the queue again. */
+/**
+ * Whether a stored step waits for its timer. If the state has had no room for that timer, the timer joins the queue
+ * again.
+ */
 function isSleeping(run: Run, op: string): boolean {
   const { retries } = run.durable;
   const stored = retries.get(op);
@@ -72,7 +78,10 @@ export function isUnfinished(run: Run, { op }: OpenStep): boolean {
   return !isOver(run) && !run.durable.ended.has(op);
 }
 
-/** Before a step with one attempt begins, its worker stores that it has died in it. This one has left for another reason. */
+/**
+ * Before a step with one attempt begins, its worker stores an entry which says that it has died in the step. The last
+ * worker has left for another reason, so `why` replaces that message.
+ */
 export function explainLosses(run: Run, why: string): void {
   const { ended } = run.durable;
   for (const entry of ended.values())
@@ -86,7 +95,7 @@ export function takeDue(run: Run): readonly DueStep[] {
     run.open.setState(step, "running");
     step.begunMs = run.worker.clockMs;
     const ended = run.durable.ended.get(step.op);
-    // Mended code may ask for another step there.
+    // Corrected code may ask for another step at this operation, and must not get the old result.
     const known = ended?.is === step.is ? resultIn(ended) : undefined;
     return { step, attempt: attemptOf(run, step.op), known, lastDetails: run.durable.retries.get(step.op)?.details };
   });
@@ -101,7 +110,7 @@ export function takeSucceeded(run: Run): JournalEntry | undefined {
   return undefined;
 }
 
-/** An aborted step only ends, so it never waits. */
+/** The due steps that may begin now. An aborted step always may, because it only has to end. */
 export function startableSteps(run: Run): readonly OpenStep[] {
   const isBlocked = mustWait(run);
   return [...run.open.due].filter(({ op, aborted }) => aborted !== undefined || !isBlocked?.(op));
@@ -129,7 +138,7 @@ export interface AttemptEnd {
   readonly result: StepResult;
   /** The policy of the step says that this error is never retried. */
   readonly isFinal?: boolean;
-  /** Absent: the result was known. */
+  /** When the attempt ran. It is absent if the result was known from an earlier execution. */
   readonly span?: Span | undefined;
   /** What the code notes about the result. */
   readonly notes?: StepNotes | undefined;
@@ -177,7 +186,10 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   return undefined;
 }
 
-/** Without a span the step has ended earlier, perhaps for other arguments. */
+/**
+ * What hosted code has said about the call. Without a span, the step has ended earlier, perhaps with other arguments,
+ * so the stored call counts.
+ */
 function callOf(run: Run, { op, call }: OpenStep, span: Span | undefined): HostedCall | undefined {
   const earlier = span ? undefined : run.durable.ended.get(op);
   return earlier ? present({ args: earlier.args, writes: earlier.writes }) : call;
@@ -200,7 +212,7 @@ export function mayRetry(run: Run, { op, aborted, policy }: OpenStep, thrown: un
   return !aborted && !(thrown instanceof Failure) && hasAttemptLeft(attempts, policy);
 }
 
-/** The timer after so many attempts has fired. */
+/** Makes a step due, because the timer that follows its attempt number `attempts` has fired. */
 export function wakeStep(run: Run, { op, attempts }: { op: string; attempts: number }): void {
   const { open } = run;
   const step = open.get(op);
@@ -243,7 +255,7 @@ export function announcementOf(run: Run, step: OpenStep): JournalEntry {
   return Object.assign(lostEntry(step), origin.workflow.isHosted && w !== undefined && { w, t: clockMs });
 }
 
-/** The record of a step whose attempts up to this one have begun. */
+/** The record of a step that has lost this attempt, so that the next worker counts it. */
 export function lostRetry(
   run: Run,
   { op, is }: OpenStep,

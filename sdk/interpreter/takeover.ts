@@ -1,5 +1,5 @@
 /**
- * Moves a waiting process to new code that waits for something else than the old code did.
+ * Moves a waiting run to new code that waits for something other than the old code did.
  *
  * An iteration of a loop that has recorded nothing begins again under the next number. The open selects of the old code
  * are withdrawn. What they have received already goes to the new code, so nothing is lost or received twice.
@@ -17,12 +17,12 @@ export type Left = ReadonlyMap<string, LeftSelect>;
 
 interface LeftSelect {
   readonly select: SelectOut;
-  /** The operation at the same place in the iteration that begins again. */
+  /** The operation at the same position in the iteration that begins again. */
   readonly next: string;
 }
 
 /**
- * The iteration in which new code has not fitted at `op`, as it begins again.
+ * Begins the iteration again in which new code has not fitted at `op`.
  * @returns undefined if the run cannot move, because the iteration has recorded something
  */
 export function restartIteration(
@@ -49,12 +49,15 @@ export function restartIteration(
   };
 }
 
-/** What the selects of the old code have received and still wait for. */
+/**
+ * Keeps the results that no select of the code has got yet: those of the old code's selects, and those of stopped
+ * branches.
+ */
 export class Takeover {
   readonly #left: Left;
   readonly #known = new Set<string>();
   #events: readonly ResultOut[];
-  /** The receives of the values among them that the code had got. */
+  /** The selects of the kept values that the code had got before they returned. */
   #givenBack: ReadonlySet<string> = new Set();
 
   /** @param received see {@link RunningData.received} */
@@ -77,7 +80,7 @@ export class Takeover {
     return this.#left.has(id) && !this.#known.has(id);
   }
 
-  /** Takes the result of a select of the old code. Returns false for others. */
+  /** Keeps the result if it belongs to a select of the old code. Returns false for all other results. */
   take(result: ResultOut): boolean {
     if (!this.#left.has(result.Select)) return false;
     if (!this.#known.has(result.Select)) this.#events = [...this.#events, result];
@@ -126,8 +129,8 @@ export class Takeover {
   }
 
   /**
-   * The timers of a select go on if it has as many as the old one. Otherwise nobody knows which is which, and all begin
-   * again.
+   * The timers of a select keep their times if it has as many timers as the old select. Otherwise they cannot be
+   * matched, and all begin again.
    */
   keepTimers(select: SelectBody): SelectBody {
     const left = [...this.#left.values()].find(({ next }) => next === select.ID);
@@ -158,7 +161,10 @@ export function sentAtOf({ Chan, Data, At }: ResultOut): number | undefined {
   return typeof t === "number" && isInboxOf(ownerOf(chan) ?? "", chan) ? Math.min(t, At) : undefined;
 }
 
-/** The case that takes an event of the old code, or -1. @param left the old select at the same place */
+/**
+ * The position of the case that takes a kept result, or -1.
+ * @param left the old select at the same position
+ */
 function heir(cases: readonly CaseBody[], { Op, Chan, Case }: ResultOut, left: LeftSelect | undefined): number {
   if (Op === caseOps.recv || Op === caseOps.send) {
     const isSame = (one: CaseBody | undefined) => one?.Op === Op && one.Chan === Chan;

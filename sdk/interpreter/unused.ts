@@ -21,15 +21,15 @@ import { amendEntry, excludeOlderWorkers, noteDecision } from "./changes.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, type HeldValue, type Run } from "./run.js";
 
-/** A receive that is further back in its branch has been dealt with. */
+/** A receive that is more than this many operations back in its branch counts as dealt with. */
 const distanceMax = 20;
 /** Each commit repeats the unfinished signals. So a run keeps only the last ones, and only values with so many characters. */
 const unfinishedMax = 100;
 const valueLengthMax = 512;
 
 /**
- * To be called before these operations are stopped.
- * @param holds whether a value counts that the branch with this path has received
+ * Notes the values that the branches of these operations hold. Call it before the operations are stopped.
+ * @param holds whether the values of the branch with this path count
  */
 export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch: string) => boolean): void {
   if (run.isReplay || isBuiltIn(run.origin.workflow)) return;
@@ -67,7 +67,7 @@ function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["us
   return one === "begun" || other === "none" ? one : other;
 }
 
-/** To be called before the code gets an entry. It notes whether the turn before it has changed the variables. */
+/** Notes whether the last turn has changed the variables. Call it before the code gets the next entry. */
 export function watchVars(run: Run, entry: JournalEntry): void {
   const { given, varChanges } = run.code;
   const { before } = varChanges;
@@ -109,20 +109,29 @@ function receiveBefore(run: Run, op: string, holds: (branch: string) => boolean)
   return undefined;
 }
 
-/** A select that has refused values has waited again below its own name. */
+/**
+ * The entry with the final answer of a select. A select that has refused values has waited again under names below its
+ * own.
+ */
 function answerOf({ journal }: Run, op: string): JournalEntry | undefined {
   let entry = journal.get(op);
   for (let again = 1; readAs(entry, "wait")?.refusal; again++) entry = journal.get(`${op}.0.${again}`);
   return entry;
 }
 
-/** A select that waits again is numbered below its first operation, behind a 0. */
+/**
+ * The path of the branch that has asked for `op`. A select that waits again is named `<first operation>.0.<n>`, which
+ * is not a branch.
+ */
 function branchOf(op: string): string {
   const select = op.replace(/(\.0\.\d+)+$/, "");
   return select.slice(0, Math.max(0, select.lastIndexOf(".")));
 }
 
-/** @param stopped operations that have only an error for their stop */
+/**
+ * Whether the branch of the receive has finished other work since then.
+ * @param stopped the operations whose entries only say that they were stopped
+ */
 function hasWorkAfter({ journal }: Run, receive: JournalEntry, stopped: readonly string[]): boolean {
   const inside = `${branchOf(receive.op)}.`;
   return journal.entries.slice(journal.entries.lastIndexOf(receive) + 1).some((entry) => {
@@ -153,13 +162,16 @@ export function settleHeldValues(run: Run, ended?: string): void {
   }
 }
 
-/** The code of another SDK has found that nothing reads the value of this receive. @param returns the next receive gets it */
+/**
+ * Hosted code has found that nothing reads the value of this receive.
+ * @param returns whether the value returns to the run, for its next receive
+ */
 export function settleUnread(run: Run, op: string, returns: boolean): void {
   const receive = run.journal.get(op);
   const value = receive && exchangeIn(receive);
   if (run.isReplay || receive === undefined || value === undefined) return;
   if (returns) giveBack(run, receive, value);
-  // The caller of a request learns that it has no answer.
+  // A request need not be kept, because its caller learns that it has no reply.
   else if (!replyKeyIn(value.Data)) keepUnfinished(run, value);
 }
 
@@ -193,7 +205,10 @@ function warningOf(run: Run, { Chan }: ResultOut): string {
   return `a branch has received ${what}, and was stopped before it had finished with it. ${advice}`;
 }
 
-/** After a rewind a stopped branch may go on again. It still has its value, so the run must not get that a second time. */
+/**
+ * After a rewind, a stopped branch may continue. It still has its value, so this removes the copy that has returned to
+ * the run.
+ */
 export function withRevivedValues(probed: Run, data: RunningData): RunningData {
   const received = [...(data.received ?? [])];
   const goesOn = (receive: string) =>

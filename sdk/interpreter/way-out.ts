@@ -16,7 +16,10 @@ import { withGiven } from "./refusals.js";
 import { brokenBy, type Probe, type Run } from "./run.js";
 import type { Scope } from "./scope.js";
 
-/** Whether a probe is worth its replay. To be called when the code has had its journal and the results of the hand-out. */
+/**
+ * Whether the run may have such steps, so that a probe is worth its replay. Call it when the code has had its journal
+ * and the results of the delivery.
+ */
 export function mayHaveWayOut(run: Run): boolean {
   const { threw, journal, ended = [] } = run.origin.data;
   if (!threw) return false;
@@ -26,7 +29,7 @@ export function mayHaveWayOut(run: Run): boolean {
 }
 
 /**
- * Whether the probe throws in place of this operation. The next one then gets its name.
+ * Whether the probe throws instead of this operation. The next operation then gets the name of this one.
  * @param recorded the label of what the run has there, if that differs
  */
 export function throwsInstead(
@@ -52,7 +55,7 @@ export function throwsInstead(
   return true;
 }
 
-/** Whether one error can pass the branches of both operations. Branches side by side may each have met the bug. */
+/** Whether one error can pass through the branches of both operations. Parallel branches may each have met the bug. */
 function isOnSameWay(one: string, other: string): boolean {
   const prefixOf = (op: string) => op.slice(0, op.lastIndexOf(".") + 1);
   return one.startsWith(prefixOf(other)) || other.startsWith(prefixOf(one));
@@ -66,8 +69,10 @@ function hasEntriesBelow(run: Run, op: string): boolean {
 }
 
 /**
+ * Removes the operations that a bug has executed on its way out.
  * @param run a probe whose code has thrown
- * @param error whether it has thrown the error of {@link throwsInstead}, and the operations whose errors it has thrown
+ * @param error whether the code has thrown the error of {@link throwsInstead}, and the operations whose errors it has
+ *   thrown
  * @returns the data without the way out of the bug, or undefined if the run has taken none
  */
 export function withoutWayOut(

@@ -1,12 +1,13 @@
 /**
  * Says when a worker gets no work because the service cannot be reached or refuses it, and when that is over.
  *
- * A poll waits for work, so it cannot tell a silent network from a quiet service. A probe is answered at once.
+ * A poll waits for work, so it cannot tell a silent network from a quiet service. A probe can, because a node responds
+ * to it at once.
  */
 import type { Asker, Core } from "./core.js";
 import type { Call, Outcome, RequestId } from "./types.js";
 
-/** A node that restarts is back sooner, and nobody needs to know. */
+/** The timeout of a probe. A node that restarts is back sooner than this, so that causes no report. */
 const probeMsMax = 1500;
 /** Pause before a service that was away is asked again. */
 const retryMs = 1000;
@@ -41,13 +42,14 @@ export class Contact implements Asker {
     const { nowMs, settings } = this.#core;
     this.#request = undefined;
     if ("error" in outcome) this.refused(outcome.error);
-    // It may answer probes and refuse polls.
+    // A probe ends the trouble only if the last probe has failed, because the service may accept probes and refuse
+    // polls.
     else if (this.#hasFailed) this.regained();
     this.#hasFailed = "error" in outcome;
     this.#dueMs = nowMs + (this.#hasFailed ? retryMs : settings.probeEveryMs);
   }
 
-  /** No node has answered a poll. */
+  /** No node has responded to a poll, so the next probe is due at once. */
   doubt(): void {
     if (!this.#hasFailed) this.#dueMs = 0;
   }

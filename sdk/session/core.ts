@@ -11,8 +11,8 @@ export interface Asker {
 }
 
 /**
- * A node may freeze while a poll waits there. A run that it was given then is late by this time. So the lease is short
- * until something begins that must not happen twice.
+ * A node may freeze while a poll waits there. A run that the poll was given then is delayed by this time. So the first
+ * lease is short, and is extended before anything begins that must not happen twice.
  */
 const firstLeaseMs = 4000;
 
@@ -20,14 +20,17 @@ export class Core {
   readonly settings: Settings;
   readonly experience: WorkerHistory;
   readonly firstLeaseMs: number;
-  /** `draining`: it has stopped polling, and still takes what arrives. `closing`: it only lets its runs go. */
+  /**
+   * A `draining` session sends no new polls, but still takes what arrives. A `closing` one only finishes or releases
+   * its runs. A `called` one serves a single callback.
+   */
   mode: "new" | "serving" | "called" | "draining" | "closing" | "stopped" = "new";
-  /** It never goes back, also if the clock does. */
+  /** The time of the session. It never goes back, even if the clock does. */
   nowMs = 0;
   /** The clock of the worker, to compare with that of the service. */
   clockMs: number | undefined;
   readonly requests = new Map<RequestId, { readonly asker: Asker | undefined; readonly call: Call }>();
-  /** The hand-outs that use a slot, and those whose put-back waits for the next result. */
+  /** The deliveries that use a slot, and those whose final commit waits for the next result. */
   readonly running = new Set<Delivery>();
   readonly lingering = new Set<Delivery>();
   effects: Effect[] = [];
@@ -64,8 +67,9 @@ export class Core {
   }
 
   /**
-   * Whether the request is to be repeated without its wait; reports that. A token may allow fewer waits than a worker has,
-   * and its own polls hold the places, so a retry would be refused again.
+   * Whether the service has refused the wait of this request, so that it must be repeated without one. It also reports
+   * that. A token may allow fewer waits than a worker has, and the worker's own polls use them up, so a plain retry
+   * would be refused again.
    */
   isWaitRefused({ waitMs }: Call, outcome: Outcome): boolean {
     if (!waitMs || !("error" in outcome) || !isSlctError(outcome.error) || outcome.error.status !== 429) return false;

@@ -1,11 +1,13 @@
 /**
- * One hand-out of a run: who holds it, and what happens if an answer is lost. All of its transitions are here.
+ * One delivery of a run: whether this worker still holds it, and what happens if a response is lost. All of its
+ * transitions are here. A checkpoint is a store that keeps the lease, and the final commit is the store that ends it.
  *
  *     queued → opening → working ⇄ starting
  *                        working ⇄ storing | lingering → stored
  *                        any of these → aborting → rescuing → noting → pausing → releasing
  *
- * The service decides who holds a run: the one with the current lock. This worker believes that it does until `endsAtMs`.
+ * The service decides who holds a run: the worker with the current lock, which is the token of the lease. This worker
+ * assumes that it holds the run until `endsAtMs`.
  *
  * | lost or late           | what follows                                                                              |
  * | ---------------------- | ----------------------------------------------------------------------------------------- |
@@ -48,16 +50,16 @@ import { lastingRefusal, noteOf, type Leaving } from "./returns.js";
 import { Watch } from "./watch.js";
 
 type Phase =
-  /** It came with the answer to a put-back, and waits for a slot. */
+  /** The run came with the response to a final commit, and waits for a slot. */
   | { readonly is: "queued"; readonly state: StateOut }
-  /** Its code begins when the lease is safe. */
+  /** The code begins when the lease lasts long enough. */
   | { readonly is: "opening"; readonly state: StateOut }
   | { readonly is: "working" }
-  /** Its steps begin when the lease is safe. */
+  /** These steps begin when the lease lasts long enough. */
   | { readonly is: "starting"; readonly steps: readonly Step[] }
-  /** `lingering`: the put-back waits for the next result, and uses no slot. */
+  /** A store is under way. While `lingering`, it is a final commit that waits for the next result, and uses no slot. */
   | { readonly is: "storing" | "lingering"; readonly store: Store }
-  /** It is put back, and its code is finishing. `next` came with the answer. */
+  /** The final commit is stored, and the code is finishing. `next` is the delivery that came with the response. */
   | { readonly is: "stored"; readonly next: StateOut | undefined }
   | { readonly is: "aborting"; readonly error: unknown }
   | { readonly is: "rescuing" | "pausing"; readonly leaving: Leaving }
@@ -69,7 +71,7 @@ interface Store {
   readonly keepsLock: boolean;
   once: Once;
   waitMs: number;
-  /** Undefined while it waits for a new lock. */
+  /** The open request. Undefined while the store waits for a new lock. */
   request: RequestId | undefined;
   sentMs: number;
   relocks: number;
@@ -83,19 +85,19 @@ type Renewal =
 
 /** The session, as a hand-out sees it. */
 export interface Holdings {
-  /** No later hand-out of the same run has arrived. */
+  /** Whether no later delivery of the same run has arrived. */
   isCurrent(lease: Lease): boolean;
-  /** A hand-out that has come with the answer to a put-back or to a request for a lock. */
+  /** Takes a delivery that has come with the response to a final commit, or to a request for a lock. */
   arrive(state: StateOut, by: "store" | "lock"): void;
 }
 
-/** A hand-out that is read later than this may be with another worker: this program was blocked or frozen. */
+/** If a delivery is read later than this, the program was blocked or frozen, and another worker may have the run. */
 const lateMs = 2000;
 /** A lease is as good as new while this part of its time is left. */
 const freshPart = 0.9;
 /** Pause between two heartbeats of steps, each of which is an entry of the log. */
 const heartbeatEveryMs = 1000;
-/** How often a new lock is asked for. */
+/** The most requests for a new lock in a row. */
 const relocksMax = 3;
 /** How long a run waits for a slot. Then other workers may have it. */
 const queuedMsMax = 1000;
@@ -107,19 +109,19 @@ const reasonLengthMax = 1000;
 export class Lease implements Asker {
   readonly delivery: Delivery;
   readonly id: string;
-  /** How often the run was handed out since it was last put back. */
+  /** How often the run was delivered since its last final commit. */
   readonly attempt: number;
   readonly arrivedMs: number;
   phase: Phase;
   readonly #core: Core;
   readonly #holdings: Holdings;
   readonly #createdAt: number;
-  /** Log index of the last result with which it was handed out. */
+  /** The log index of the last result that came with the delivery. */
   readonly #index: number;
   #lock: string;
-  /** Of the state, when it got this lock. */
+  /** The version of the state when this worker got the lock. */
   #version: number;
-  /** After the last checkpoint. A result that has come since has raised it. */
+  /** The version of the state after the last checkpoint. The state has a higher one if a result has come since. */
   #storedVersion: number;
   #endsAtMs: number;
   #renewal: Renewal | undefined;
@@ -129,9 +131,12 @@ export class Lease implements Asker {
   #data: unknown;
   /** A store may or may not have been applied. */
   #isUncertain = false;
-  /** Selects whose results the code has. A put-back under a new lock would remove the others unseen. */
+  /**
+   * The selects whose results the code has. A final commit under a new lock would remove other results before the code
+   * has seen them.
+   */
   readonly #delivered: Set<string>;
-  /** By operation, the oldest first. */
+  /** The running steps by operation, the oldest first. */
   readonly #steps = new Map<string, Step & { readonly begunMs: number }>();
   readonly #watch: Watch;
   /** The last heartbeat of each step, for the next holder. */
@@ -160,17 +165,23 @@ export class Lease implements Asker {
     this.#watch = new Watch(core, this, state);
   }
 
-  /** It has a slot. */
+  /** Lets the code begin, because the run has got a slot. */
   open(): void {
     if (this.phase.is === "queued") this.#enter({ is: "opening", state: this.phase.state });
   }
 
-  /** Gives back a run whose code has not begun. A suspect waits until others were tried. */
+  /**
+   * Releases a run whose code has not begun. A run that is suspected of crashing workers gets a delay, so that other
+   * runs are tried first.
+   */
   decline(isSuspect = false): void {
     this.#release(isSuspect ? this.#core.experience.backoffMs(this.id, this.#index, "suspect") : 0);
   }
 
-  /** Sends and starts what is due. To be called after every event. @returns when the next thing is due */
+  /**
+   * Sends and starts what is due. Call it after every event.
+   * @returns when the next thing is due
+   */
   advance(): number {
     const { phase } = this;
     const { nowMs } = this.#core;
@@ -224,13 +235,13 @@ export class Lease implements Asker {
     }
   }
 
-  /** The code runs, or waits for a checkpoint. */
+  /** Whether the code executes, or waits for a checkpoint. */
   get #isWorking(): boolean {
     const { phase } = this;
     return phase.is === "working" || phase.is === "starting" || (phase.is === "storing" && phase.store.keepsLock);
   }
 
-  /** It has not begun to give the run up. A put-back may be under way. */
+  /** Whether the worker has not begun to give the run up. The final commit may be under way. */
   get #isHolding(): boolean {
     const { is } = this.phase;
     return is === "opening" || is === "working" || is === "starting" || is === "storing" || is === "lingering";
@@ -243,7 +254,8 @@ export class Lease implements Asker {
     if ((phase.is !== "opening" && phase.is !== "starting") || this.#renewal?.is === "relocking") return false;
     if (this.#needsRecord) return false;
     if (this.#endsAtMs - nowMs >= settings.leaseMs * freshPart) return true;
-    // The last lease may have ended because the code itself blocks its program for longer.
+    // A short lease is enough only for code that is known to be quick. After a lost attempt it is not, because the code
+    // itself may have blocked its program beyond the last lease.
     const isQuick =
       phase.is === "opening" ? this.attempt === 1 : phase.steps.every(({ name }) => history.isQuick(name));
     return isQuick && nowMs < this.#endsAtMs;
@@ -287,7 +299,8 @@ export class Lease implements Asker {
     const core = this.#core;
     const { lingerMs, concurrency } = core.settings;
     const waitMs = keepsLock || next || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
-    // A run that waits may be changed by others before a repetition comes, and the first answer may hold its next hand-out.
+    // A final commit needs a key, unless it ends the run. Others may change a waiting run before a repetition arrives,
+    // and the first response may hold the next delivery.
     const once: Once = keepsLock
       ? { by: "version", version: Math.max(this.#version, this.#storedVersion) }
       : next === "never"
@@ -295,11 +308,11 @@ export class Lease implements Asker {
         : this.#newKey();
     const store = { patch, keepsLock, once, waitMs, request: undefined, sentMs: 0, relocks: 0, isUnanswered: false };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
-    // The answer of a put-back has the results that arrive in the meantime.
+    // The watch can end, because the response to a final commit has the results that arrive in the meantime.
     if (!keepsLock) this.#watch.cancel();
   }
 
-  /** The client repeats this request. */
+  /** An attempt of this request has got no response, and may have been applied. The client repeats it. */
   unanswered(request: RequestId): void {
     if ("store" in this.phase && this.phase.store.request === request) this.phase.store.isUnanswered = true;
   }
@@ -340,7 +353,8 @@ export class Lease implements Asker {
       store.waitMs = 0;
       return;
     }
-    // No copy of this request can take effect now. With the new version it could lose against the next result again.
+    // No copy of this request can take effect now. The repetition uses a key, because with the new version it could
+    // lose against the next result again.
     if (isSlctError(error, "version_mismatch") && store.once.by === "version") {
       store.once = this.#newKey();
       return;
@@ -349,7 +363,8 @@ export class Lease implements Asker {
       store.once = this.#newKey();
       return "lock" in call && call.lock === this.#lock ? this.#relock(error) : undefined;
     }
-    // These refusals can last for days. Without a rescue, each hand-out would repeat the last steps.
+    // These refusals can last for days, and nothing was stored. So the worker may still save its results. Otherwise
+    // each delivery would repeat the last steps.
     const isRefused = (isAtQuota || isSlctError(error, "not_ready")) && !store.isUnanswered;
     this.#isUncertain ||=
       !isRefused && !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
@@ -357,7 +372,10 @@ export class Lease implements Asker {
     this.#tell({ kind: "refused", error });
   }
 
-  /** The worker stops. The repeated put-back gets what the first request was handed, or ends its wait. */
+  /**
+   * Ends the wait of a final commit, because the worker stops. The request is repeated with a short wait, so that it
+   * gets any delivery that the first request was given.
+   */
   stopLingering(): void {
     if (this.phase.is !== "lingering") return;
     const { store } = this.phase;
@@ -373,7 +391,7 @@ export class Lease implements Asker {
     const { is } = this.phase;
     if (this.#renewal || !this.#isHolding || is === "lingering") return Infinity;
     const { settings, firstLeaseMs } = this.#core;
-    // Most runs are put back before a third of their first lease is over.
+    // Most runs are committed before a third of their first lease is over, so they need no extension.
     const usualMs = Math.max(this.#endsAtMs - (settings.leaseMs * 2) / 3, this.arrivedMs + firstLeaseMs / 3);
     const { isUnsent, sentMs } = this.#heartbeat;
     const heartbeatMs = isUnsent && this.#isWorking ? sentMs + heartbeatEveryMs : Infinity;
@@ -384,7 +402,8 @@ export class Lease implements Asker {
     const { nowMs, settings } = this.#core;
     const steps = [...(this.phase.is === "starting" ? this.phase.steps : []), ...this.#steps.values()];
     const begun = steps.slice(0, begunMax).flatMap((step) => step.begun ?? []);
-    // Details replace each other. Those of a worker that died must last until a step reports new ones.
+    // Each extension replaces the details. Those of a worker that died must be sent again until a step reports new
+    // ones.
     const named = begun.some((step) => "hidden" in step) ? { hidden: begun } : { begun };
     const details =
       begun.length === 0 ? this.#details : ({ ...(this.#details ?? this.#lastDetails), ...named } as unknown as Json);
@@ -408,16 +427,16 @@ export class Lease implements Asker {
     }
     const { error } = outcome;
     this.#retryAtMs = nowMs + Math.max(1, Math.min(settings.leaseMs / 6, firstLeaseMs / 3));
-    // After a put-back the lock is gone, and the answer to that says all.
+    // A final commit ends the lease, so the extension may fail. The response to that commit decides what follows.
     if (!this.#isWorking && this.phase.is !== "opening") return;
     if (isSlctError(error, "not_found")) return this.abort(error);
     if (isSlctError(error, "lock_error")) return this.#relock(error);
-    // The lease must not depend on what a step says of itself.
+    // If the service refuses the heartbeats of the steps, they are dropped, because the lease must not depend on them.
     if (isLasting(error) && this.#details) this.#details = undefined;
     else if (nowMs >= this.#endsAtMs) this.#relock(error);
   }
 
-  /** The lease has run out, perhaps only because this program was blocked or cut off. */
+  /** Asks for a new lock. The lease has run out, but perhaps only because this program was blocked or cut off. */
   #relock(error: unknown, tries = 0): void {
     if (this.#renewal?.is === "relocking") return;
     if (tries === relocksMax || !this.#holdings.isCurrent(this)) return this.abort(error);
@@ -431,19 +450,21 @@ export class Lease implements Asker {
     const renewal = this.#renewal;
     if (renewal?.is !== "relocking" || renewal.request !== request) return;
     this.#renewal = undefined;
-    // The holder may be this worker, whose poll has not brought the answer yet.
+    // The holder may be this worker itself, whose poll has not brought the delivery yet. So it asks again.
     if ("error" in outcome && isSlctError(outcome.error, "lock_error")) this.#relock(renewal.error, renewal.tries + 1);
     else this.abort(renewal.error);
   }
 
   /**
-   * Another hand-out of the same run has arrived.
-   * @returns `stale`: it is not later than this one. `adopted`: this one goes on with its lock. `later`: this one is over
+   * Compares this delivery with another one of the same run that has arrived.
+   * @returns `stale` if the other one is not later, `adopted` if this one continues with the other's lock, and `later`
+   *   if this one is over
    */
   meet(state: StateOut): "stale" | "adopted" | "later" {
     const { CreatedAt, Version, Attempt = 1, Data, Results, Lock = "" } = state;
     if (CreatedAt === this.#createdAt ? Version <= this.#version : CreatedAt < this.#createdAt) return "stale";
-    // Only a lease that runs out costs an attempt. A run that was released or put back begins again.
+    // Only a lease that runs out raises `Attempt`. After a release or a final commit, the work of this delivery must
+    // not continue.
     const isExpired = this.#isHolding && CreatedAt === this.#createdAt && Attempt > this.attempt;
     const isSeen = Results.every(({ Select }) => this.#delivered.has(Select));
     if (isExpired && isSeen && JSON.stringify(Data) === JSON.stringify(this.#data)) {
@@ -451,35 +472,39 @@ export class Lease implements Asker {
       [this.#lock, this.#version, this.#endsAtMs, this.#retryAtMs] = [Lock, Version, this.#endOfDelivery(state), 0];
       return "adopted";
     }
-    // A put-back may be the cause of the later hand-out. Its answer will tell.
+    // A final commit that is under way may have caused the later delivery. Its response will tell.
     const isCommit = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
-    // After each wait a run meets its earlier hand-out, which has nothing to abort. An error with its stack is slow to make.
+    // After each wait, a run meets its earlier delivery, which has nothing to abort. This return avoids making an
+    // error, whose stack is slow.
     if (isCommit || this.phase.is === "gone") return "later";
     this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
     return "later";
   }
 
-  /** A request for a lock goes on, so that a lock that it gets is released. */
+  /** Cancels an extension. A request for a lock is not cancelled, so that a lease which it gets is released. */
   #endRenewal(): void {
     if (this.#renewal?.is === "extending") this.#core.cancel(this.#renewal.request);
     this.#renewal = undefined;
   }
 
-  /** A clock that is ahead of the service makes every hand-out seem old, which costs a request at most. */
+  /**
+   * When the lease of a delivery ends. A clock that is ahead of the service makes every delivery seem old, which costs
+   * one extension at most.
+   */
   #endOfDelivery(state: StateOut): number {
     const { nowMs, clockMs = 0 } = this.#core;
     const ageMs = Math.max(0, clockMs - state.UpdatedAt);
     return ageMs > lateMs ? nowMs : nowMs - ageMs + this.#leftMs(state);
   }
 
-  /** The service says how long a lease lasts. Its clock may differ from this one. */
+  /** How long the lease lasts. Both times are from the service, because its clock may differ from this one. */
   #leftMs({ LockUntil, UpdatedAt }: Pick<StateOut, "LockUntil" | "UpdatedAt">): number {
     return LockUntil === undefined ? this.#core.settings.leaseMs : LockUntil - UpdatedAt;
   }
 
   // ---- leaving
 
-  /** Ends the work: the lock is lost, or the grace of a stop is over. */
+  /** Ends the work, because the lease is lost or the grace of a stop is over. */
   abort(error: unknown): void {
     const { phase } = this;
     if (phase.is === "queued" || phase.is === "opening") return this.#leave(error, {});
@@ -495,7 +520,8 @@ export class Lease implements Asker {
   #leave(error: unknown, { rescue, commit }: Unsaved): void {
     const core = this.#core;
     if (isSlctError(error, "lock_error", "not_found")) {
-      // At a stop, a put-back whose wait was ended may be with another worker already.
+      // During a stop this is expected: after a final commit whose wait was ended, another worker may have the run
+      // already.
       if (!core.isStopping) this.#report(error === terminated ? "terminated" : "lost", error);
       return this.#enter({ is: "gone" });
     }
@@ -512,7 +538,10 @@ export class Lease implements Asker {
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 
-  /** Stores why the run is given back. A pause has its own reason, but a resume forgets that a worker has died. */
+  /**
+   * Stores why the run is released: see returns.ts. A pause has its own reason, and needs the note only to remember
+   * lost attempts, which a resume would forget.
+   */
   #note(leaving: Leaving): void {
     const { error, isRecorded, attempt } = leaving;
     const before = returnedIn(this.#lastDetails);
@@ -541,7 +570,9 @@ export class Lease implements Asker {
   #return({ error, isRecorded }: Leaving, isPaused: boolean): void {
     const core = this.#core;
     this.#report(isPaused ? "paused" : "returned", error);
-    // From the second attempt on, the next worker counts them in any case. More would pause the run in an outage.
+    // If attempts have begun that are not recorded, the first lease must run out, so that the next worker counts them.
+    // From the second delivery on, it counts them in any case, and further expired leases would pause the run during an
+    // outage.
     if (!isRecorded && this.attempt === 1) return this.#enter({ is: "gone" });
     const reason = isSlctError(error, "unknown_process") ? "unknown" : "passing";
     this.#release(isPaused || error === stopping ? 0 : core.experience.backoffMs(this.id, this.#index, reason));

@@ -4,8 +4,8 @@
  * A poll that waits holds no slot, so the worker waits for all names at once. What comes when the slots are taken is released.
  * Then that name queues for a slot, and asks without a wait: names that have work take turns.
  *
- * A stray is a run that was handed out with an answer that never arrived. It would wait for the end of its lease, so the worker
- * lists its leases after such a poll, and at its stop.
+ * A stray is a run that was delivered in a response that never arrived. It would wait for the end of its lease, so the
+ * worker lists its leases after such a poll, and at its stop.
  */
 import type { LeasesOut, StateOut } from "../../protocol/responses.js";
 import type { Contact } from "./contact.js";
@@ -15,10 +15,10 @@ import type { Call, Outcome, RequestId } from "./types.js";
 
 interface Poll extends Asker {
   readonly name: string;
-  /** How many runs it asks for, if there are slots. */
+  /** How many runs the poll asks for, if there are slots. */
   wanted: number;
   hasFound: boolean;
-  /** More runs are likely to be pending, or there was no slot for them: it takes slots before it asks. */
+  /** More runs are likely to be pending, or there was no slot for them. So the poll reserves slots before it asks. */
   isBusy: boolean;
   /** The slots that its request holds. */
   slots: number;
@@ -47,7 +47,7 @@ export class Polls {
   readonly #contact: Contact;
   readonly #arrivals: Arrivals;
   readonly #all: Poll[] = [];
-  /** Those without a request, in the order of their turns. */
+  /** The polls without a request, in the order of their turns. */
   readonly #idle = new Set<Poll>();
   #reserved = 0;
 
@@ -86,7 +86,7 @@ export class Polls {
     for (const poll of core.mode === "serving" ? this.#idle : []) {
       const free = this.freeSlots;
       poll.isBusy ||= poll.wanted > waitingRunsMax || (poll.hasFound && free === 0);
-      // The polls that wait for other names may bring runs meanwhile.
+      // Some slots stay free, because the polls that wait for other names may bring runs meanwhile.
       const spared = poll.isBusy ? Math.min(waitingRunsMax * (this.#all.length - 1), Math.floor(free / 2)) : 0;
       if (poll.notBeforeMs > core.nowMs) dueMs = Math.min(dueMs, poll.notBeforeMs);
       else if (free > 0 || !poll.isBusy) this.#ask(poll, Math.min(poll.wanted, free - spared || 1));
@@ -105,7 +105,10 @@ export class Polls {
     poll.request = core.send(poll, { kind: "poll", name: poll.name, max, ...times });
   }
 
-  /** An attempt of this request may have been applied. Polls without slots have short leases. */
+  /**
+   * An attempt of this request may have been applied, so it may have left strays. A poll without slots needs no search,
+   * because its leases are short.
+   */
   unanswered(request: RequestId): void {
     for (const poll of this.#all) if (poll.request === request && poll.slots > 0) poll.mayHaveStrays = true;
   }
@@ -114,7 +117,7 @@ export class Polls {
     poll.request = undefined;
     if (call.kind === "poll") this.#polled(poll, call, outcome);
     else if ("response" in outcome) this.#listed(poll, outcome.response as LeasesOut);
-    // Without an answer the service is away, or of a release without this list.
+    // A failed list of leases is not repeated: the service is away, or lacks that route.
     if (poll.mayHaveStrays && !this.#core.isStopping) this.#list(poll, undefined);
     if (poll.request === undefined) this.#idle.add(poll);
   }
@@ -140,7 +143,7 @@ export class Polls {
     states.forEach((state, n) => this.#arrivals.arrive(state, n < slots ? "poll" : "poll without a slot"));
   }
 
-  /** Ends all polls. What they were handed in the last moment is a stray. */
+  /** Ends all polls, and looks for the strays that they were given in the last moment. */
   close(): void {
     this.#reserved = 0;
     for (const poll of this.#all) {
@@ -159,7 +162,7 @@ export class Polls {
   }
 
   #listed(poll: Poll, { Leases, Cursor }: LeasesOut): void {
-    // The lock of a run that was put back meanwhile is refused.
+    // If a run was committed meanwhile, the service refuses its old lock, so this release does no harm.
     for (const { ID: id, Lock: lock } of Leases)
       if (!this.#arrivals.holds(id))
         this.#core.send(undefined, { kind: "release", id, lock, delayMs: 0, timeoutMs: leavingMsMax });
@@ -167,7 +170,10 @@ export class Polls {
   }
 }
 
-/** The first runs of a burst spread over all workers. Then few polls fetch the rest, and they stay large while there is a backlog. */
+/**
+ * How many runs the next poll asks for. Polls begin small, so that the first runs of a burst spread over all workers.
+ * Then they grow, and stay large while there is a backlog.
+ */
 function nextWanted(wanted: number, found: number, asked: number): number {
   if (found < Math.min(asked, waitingRunsMax)) return 1;
   return wanted === 1 ? waitingRunsMax : Math.min(runsMax, Math.max(wanted, found * growth));

@@ -1,6 +1,6 @@
 /**
- * What a worker notes when it gives a run back because of an error. The note goes into the details of the lease, so nodes can
- * show it at once, also with a codec, and the next worker gets it. The next put-back removes it.
+ * What a worker notes when it releases a run because of an error. The note goes into the details of the lease, so that
+ * nodes can show it at once, even with a codec, and the next worker gets it. The next final commit removes it.
  */
 import type { Returned } from "../../runs/format/run.js";
 import { shortened } from "../../runs/format/shorten.js";
@@ -10,19 +10,21 @@ import { wellFormed } from "../values/excerpt.js";
 export interface Leaving {
   readonly error: unknown;
   readonly nowMs: number;
-  /** How often the run was handed out since it was last put back. */
+  /** How often the run was delivered since its last final commit. */
   readonly attempt: number;
-  /** False: attempts have begun that the data of the run does not have. */
+  /** False if attempts have begun that the data of the run does not have. */
   readonly isRecorded: boolean;
   /** Identifies the commit, if the error is its refusal. */
   readonly commit: string | undefined;
 }
 
 const messageLengthMax = 1000;
-/** A commit that is refused so often pauses its run: at once if steps have to run again, otherwise after this time. */
+/**
+ * A commit that is refused `count` times pauses its run: at once if steps have to run again, and otherwise after `ms`.
+ */
 const refusalsMax = { count: 3, ms: 5 * 60_000 } as const;
 
-/** Gives `before` itself if there is nothing new to store. */
+/** Builds the note. It returns `before` itself if there is nothing new to store. */
 export function noteOf(before: Returned | undefined, leaving: Leaving): Returned {
   const { error, nowMs, isRecorded, commit } = leaving;
   const message = wellFormed(shortened(firstLineOf(error), messageLengthMax));
@@ -47,7 +49,7 @@ export function lastingRefusal(note: Returned, { nowMs, isRecorded }: Leaving): 
   return new SlctError("forbidden", `${message} That has happened ${refusals} times.`);
 }
 
-/** A bug has its stack below. */
+/** The first line of an error's message. The message of a bug has its stack in the further lines. */
 export function firstLineOf(error: unknown): string {
   const [line = ""] = writeError(error).message.split(/\n\s/);
   return line || "an error without a message";

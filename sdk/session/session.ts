@@ -4,7 +4,7 @@
  * This file routes events, admits the runs that arrive, and stops. lease.ts has the life of one run, polls.ts gets new ones, and
  * contact.ts notices a service that is away. After each event, every part that it has touched sends what is due.
  *
- * Invariant: each run that arrives is put back, released, reported as left, or replaced by a later hand-out.
+ * Invariant: each run that arrives is committed, released, reported as left, or replaced by a later delivery.
  */
 import type { StateOut } from "../../protocol/responses.js";
 import { Contact } from "./contact.js";
@@ -14,11 +14,13 @@ import { Lease, pauseCall, stopping, type Holdings } from "./lease.js";
 import { Polls, type Arrivals } from "./polls.js";
 import type { Effect, Event, Delivery, Settings } from "./types.js";
 
-/** A run may be lost as often without being suspected: by chance, or with its node. */
+/**
+ * A run is not suspected of crashing its workers up to this attempt. It may have been lost by chance, or with its node.
+ */
 const innocentAttempts = 2;
-/** With each further loss, this part of the suspects runs together. */
+/** With each further loss, only this fraction of the suspects may execute together. */
 const suspectsPart = 1 / 4;
-/** A run that ends its program does so soon. */
+/** A run that crashes its program does so soon, so it is a suspect only for this time. */
 const suspectMs = 10_000;
 
 export class Session implements Holdings, Arrivals {
@@ -28,7 +30,7 @@ export class Session implements Holdings, Arrivals {
   readonly #held = new Map<Delivery, Lease>();
   /** The latest hand-out of each run. An earlier one stays in `#held` only until it has left. */
   readonly #current = new Map<string, Lease>();
-  /** Those that wait for a slot. They go before polls. */
+  /** The deliveries that wait for a slot. They get free slots before polls do. */
   readonly #queued = new Set<Lease>();
   readonly #touched = new Set<Lease>();
   #stoppedMs = Infinity;

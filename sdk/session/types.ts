@@ -6,7 +6,7 @@ import type { PatchBody } from "../../protocol/requests.js";
 import type { LeaseStep } from "../../runs/format/run.js";
 
 export type RequestId = number;
-/** Each time that a run is handed to this worker, it gets a new number. */
+/** Identifies a delivery. Each time that a run arrives at this worker, it gets a new number. */
 export type Delivery = number;
 /** A change of a state: the body of a PATCH without the lock. */
 export type Patch = Omit<PatchBody, "Lock" | "Hold">;
@@ -16,38 +16,47 @@ export interface Settings {
   readonly names: readonly string[];
   readonly concurrency: number;
   readonly leaseMs: number;
-  /** How long a put-back waits for the next result. */
+  /** How long a final commit waits for the next result. */
   readonly lingerMs: number;
   /** How long steps run before the session looks for new results. */
   readonly newsAfterMs: number;
   readonly graceMs: number;
   /** How long a worker that stops still takes what is on its way to it. */
   readonly drainMs: number;
-  /** The wait of a put-back that is repeated at the stop. With any wait, it gets what the first one was handed. */
+  /**
+   * The wait of a final commit that is repeated at the stop. With any wait above 0, it gets the delivery that the first
+   * request was given.
+   */
   readonly lastWaitMs: number;
   /** Pause between two probes while all is well. Infinity: only when a poll fails. */
   readonly probeEveryMs: number;
-  /** No other worker has its name, so all leases of that name are its own. */
+  /** No other worker has the name of this one, so all leases under that name are its own. */
   readonly hasOwnName: boolean;
 }
 
-/** What the code of a run says. */
+/** What the execution of a run tells the session. */
 export type RunEvent =
-  /** These steps are due, and everything before them is stored. The answer is `startSteps`. */
+  /** These steps are due, and everything before them is stored. The session replies with `startSteps`. */
   | { readonly kind: "due"; readonly steps: readonly Step[] }
   | { readonly kind: "stepEnded"; readonly op: string }
   | { readonly kind: "heartbeat"; readonly op: string; readonly details: Json }
-  /** A step waits for the results that have come: see `Watch.look`. The answer is `looked`. */
+  /** A step waits for the results that have come: see `Watch.look`. The session replies with `looked`. */
   | { readonly kind: "look"; readonly isForced: boolean }
   /** The code has got these results, which came after the hand-out. */
   | { readonly kind: "delivered"; readonly selects: readonly string[] }
-  /** The answer is `stored` or `refused`. `next`: the next result of a put-back comes `late`, or `never`. */
+  /**
+   * Store this change. The session replies with `stored` or `refused`. `next` is `never` if the change ends the run, so
+   * that no result can follow.
+   */
   | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "never" }
   | { readonly kind: "closed" }
   | ({ readonly kind: "threw"; readonly error: unknown } & Unsaved);
 
 export interface Unsaved {
-  /** Records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
+  /**
+   * A patch that records the attempts that have begun, if the end of one is not stored. It is null if the patch could
+   * not be built.
+   */
   readonly rescue?: Patch | null | undefined;
   /** Identifies the commit, if the error is a refusal of it that may pass. */
   readonly commit?: string | undefined;
@@ -55,11 +64,11 @@ export interface Unsaved {
 
 export interface Step {
   readonly op: string;
-  /** With the name of its workflow. */
+  /** The label of the step, with the name of its workflow. */
   readonly name: string;
-  /** It goes with the extensions of the lease. */
+  /** The record of the step, which each extension of the lease stores in its details. */
   readonly begun?: LeaseStep | undefined;
-  /** The step may begin only when an extension has stored that. */
+  /** The step may begin only when an extension has stored `begun`. */
   readonly needsRecord?: boolean;
 }
 
@@ -69,15 +78,18 @@ export type Event =
   | { readonly kind: "start" | "time" }
   /** A later stop can shorten the grace. Default: that of the settings. */
   | { readonly kind: "stop"; readonly graceMs?: number | undefined }
-  /** The worker has taken the lock of this run by itself. */
+  /** The worker has taken the lease of this run by itself, without a poll. */
   | { readonly kind: "taken"; readonly state: StateOut }
-  /** The service has called with a run. The session stops when it has let that go. */
+  /** The service has called with a run. The session stops when it has finished with that run. */
   | { readonly kind: "called"; readonly state: StateOut }
   | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }
-  /** The request goes on, but an attempt of it may have been applied without an answer, or all nodes have failed. */
+  /**
+   * The request continues. With `unanswered`, an attempt may have been applied without a response. With `unreachable`,
+   * all nodes have failed.
+   */
   | { readonly kind: "unanswered" | "unreachable"; readonly request: RequestId }
   | { readonly kind: "run"; readonly delivery: Delivery; readonly event: RunEvent }
-  /** The code of a run that is put back went on by itself. */
+  /** The code of a run has continued by itself after the final commit. */
   | { readonly kind: "broken"; readonly id: string; readonly error: unknown };
 
 export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
@@ -93,14 +105,14 @@ export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
 );
 
 /**
- * What keeps a late copy of a store from taking effect. The service remembers the answer to a `key` for a day. The others cost
- * it nothing: a state answers a repetition of its last change by itself.
+ * What keeps a late copy of a store from taking effect. The service remembers the response for a `key` for a day. The
+ * other two cost it nothing, because a state recognizes a repetition of its last change by itself.
  */
 export type Once =
   | { readonly by: "key"; readonly key: number }
   /** The state must have this version, which the store raises. */
   | { readonly by: "version"; readonly version: number }
-  /** The store ends its lock. */
+  /** The store ends the lease, so a copy finds its lock invalid. */
   | { readonly by: "lock" };
 
 interface Locked {
@@ -108,26 +120,26 @@ interface Locked {
   readonly lock: string;
 }
 
-/** What the code of a run is told. */
+/** What the session tells the execution of a run. */
 export type RunEffect =
   | { readonly kind: "open"; readonly state: StateOut }
   | { readonly kind: "startSteps" }
   | { readonly kind: "stored" }
   | { readonly kind: "refused"; readonly error: unknown }
   | { readonly kind: "results"; readonly results: readonly ResultOut[] }
-  /** It answers every `look` so far, and follows the results that they have found. */
+  /** This ends every `look` so far. It follows the results that those have found. */
   | { readonly kind: "looked" }
-  /** Its steps are aborted. The answer is `threw`. */
+  /** The run must abort its steps, and reply with `threw`. */
   | { readonly kind: "abort"; readonly error: unknown }
   /** The session has forgotten the hand-out. */
   | { readonly kind: "forget" };
 
 export type Effect =
   | { readonly kind: "request"; readonly request: RequestId; readonly call: Call }
-  /** No answer is expected for it. */
+  /** Abort this request. The session expects no response to it. */
   | { readonly kind: "cancel"; readonly request: RequestId }
   | { readonly kind: "run"; readonly delivery: Delivery; readonly effect: RunEffect }
-  /** Replaces the timer. Infinity: there is none. */
+  /** Replace the session's timer. With Infinity, there is none. */
   | { readonly kind: "wake"; readonly afterMs: number }
   | { readonly kind: "report"; readonly report: Report }
   | { readonly kind: "stopped" };

@@ -15,9 +15,9 @@ export class Watch {
   /** Selects whose results were passed on. The code may not have them yet. */
   readonly #told: Set<string>;
   #version: number;
-  /** The state has changed by something else than a checkpoint, perhaps by a result. */
+  /** Something other than a checkpoint has changed the state, perhaps a result. */
   #isChanged = false;
-  /** As `#isChanged`, but only a {@link look} clears it. */
+  /** The same as `#isChanged`, but only a {@link look} clears it. */
   #isBehind = false;
   #isLooking = false;
   #notBeforeMs: number;
@@ -47,7 +47,7 @@ export class Watch {
     return Infinity;
   }
 
-  /** A request of {@link look} has no answer yet. */
+  /** Whether a request of {@link look} has no response yet. */
   get isLooking(): boolean {
     return this.#isLooking;
   }
@@ -61,7 +61,10 @@ export class Watch {
     this.#request = this.#core.send(this.#asker, { kind: "watch", id: this.#id });
   }
 
-  /** After an error the steps go on without news, as long as the lease can be extended. @returns the new results */
+  /**
+   * Takes the response to a read. After an error the steps continue without news, as long as the lease can be extended.
+   * @returns the new results
+   */
   responded(call: Extract<Call, { kind: "watch" }>, outcome: Outcome): readonly ResultOut[] {
     const core = this.#core;
     const wasLooking = this.#isLooking;

@@ -4,18 +4,24 @@
  */
 import { hashOf } from "../../protocol/frozen/fingerprint.js";
 
-/** The first pause is the shortest. `short` ones follow, then each is twice the one before, up to `maxMs`. */
+/**
+ * The delays with which a run is released. The first is `firstMs`. Then `short` delays below `secondMs` follow, and
+ * then each is twice the one before, up to `maxMs`.
+ */
 const backoffs = {
-  /** The next worker may know the workflow, and begins at once. By chance the wrong one gets it many times in a row. */
+  /**
+   * This worker lacks the workflow. The next one may have it, and begins at once. By chance, the wrong worker can get
+   * the run many times in a row.
+   */
   unknown: { firstMs: 0, short: 12, maxMs: 5000 },
   /** After another error, the next worker may have better luck. */
   passing: { firstMs: 50, short: 0, maxMs: 60_000 },
-  /** It may be the cause of crashes, and others are tried first. */
+  /** The run may be the cause of crashes, so other runs are tried first. */
   suspect: { firstMs: 100, short: 0, maxMs: 5000 },
 } as const;
 const secondMs = 100;
 const quickMs = 1000;
-/** Each commit of a workflow has its first steps. */
+/** Each commit of a workflow repeats its first steps, so the list must stay short. */
 const firstStepsMax = 8;
 /** The most runs, and the most steps, that are remembered. */
 const rememberedMax = 10_000;
@@ -47,7 +53,7 @@ export class WorkerHistory {
     if (steps.size > firstStepsMax && oldest !== undefined) steps.delete(oldest);
   }
 
-  /** It was over soon when it last ran here, so it is not expected to block the program for long. */
+  /** Whether the step ended soon when it last ran here. Then it is not expected to block the program for long. */
   isQuick(step: string): boolean {
     return this.#quick.has(step);
   }

@@ -1,9 +1,10 @@
 /**
- * Does what the interpreter says is ready, from when this program gets the state of a run until it puts the state back. It
- * encodes and sends commits, and starts steps. It adds nothing to a commit.
+ * Executes one delivery of a run, from the arrival of its state until the final commit. It does what the interpreter
+ * says is ready: it encodes and sends commits, and starts steps. It adds nothing to a commit.
  *
- * Without a step that is one put-back. Before a step begins, everything before it is stored while the lock is kept (a
- * checkpoint). The result of a step is stored before anything that follows from it happens outside.
+ * A delivery without a step has only the final commit, which ends the lease. Before a step begins, a checkpoint stores
+ * everything before it and keeps the lease. The result of a step is stored before anything that follows from it happens
+ * outside.
  */
 import {
   commitOf,
@@ -76,13 +77,15 @@ import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
 
 /**
+ * Executes a run that was delivered to this worker.
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
 export async function activate(state: StateOut, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const skewMs = skewOf({ deliveredMs: state.UpdatedAt, ownMs: runtime.clock.now() });
   const data = (await read(runtime.codingFor(lease), state.Data)) as unknown;
   if (!isRunData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
-  // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
+  // Tokens have rights by ID. `Data` can name any workflow, even one that its writer may not start, so the two must
+  // agree.
   if (!state.ID.startsWith(prefixOf(workflowOf(data))))
     throw new SlctError(
       "bad_id",
@@ -99,7 +102,10 @@ export async function activate(state: StateOut, lease: LeaseHandle, runtime: Run
   await activation?.run(skewMs);
 }
 
-/** Undefined if the run is put back before its code gets anything new. */
+/**
+ * Restores the run and its code. Undefined if the run is committed before its code gets anything new, as when it waits
+ * for a limit.
+ */
 async function prepare(
   state: StateOut,
   data: StoredData,
@@ -132,7 +138,7 @@ function settingOf(state: StateOut, lease: LeaseHandle, { codecs }: Runtime): Se
   };
 }
 
-/** Characters of the reason in the error of a lost attempt. */
+/** The most characters of the reason in the error of a lost attempt. */
 const whyLengthMax = 300;
 /** How long a worker that leaves a run tries to upload the results that it has. */
 const rescueMsMax = 5000;
@@ -144,7 +150,7 @@ function storedOf({ result }: StepEnd): unknown {
 
 class Activation {
   readonly #state: StateOut;
-  /** As it was handed out. */
+  /** The data as it was delivered. */
   readonly #data: StoredData;
   readonly #life: string;
   readonly #lease: LeaseHandle;
@@ -153,7 +159,7 @@ class Activation {
   readonly #outbox: Outbox;
   readonly #pacer: Pacer;
   readonly #notices: Notices;
-  /** After a refusal another one takes its place. */
+  /** After a refused commit, a new runner replaces this one. */
   #runner: Runner;
   /** Running steps by operation, the oldest first. */
   readonly #steps = new Map<string, AbortController>();
@@ -161,7 +167,7 @@ class Activation {
   readonly #begun = new Map<string, DueStep>();
   /** Operations of the attempts that have ended since the last commit. */
   readonly #ended: string[] = [];
-  /** As they are stored. Undefined while it is not known that the cluster has labels. */
+  /** The labels as they are stored. Undefined while it is not known that the cluster has labels. */
   #labels: Labels | undefined;
 
   constructor(
@@ -219,7 +225,10 @@ class Activation {
     }
   }
 
-  /** The service refuses a whole commit, and knows nothing of lines. A worker in another language names one for each command. */
+  /**
+   * Adds the last line of the code to a refusal. The service refuses a whole commit and knows nothing of lines, but a
+   * worker in another language names one for each command.
+   */
   #withPlace(error: unknown): unknown {
     const { remote, turns } = this.#runner.instance;
     if (!remote || !isLasting(error) || error.status === undefined) return error;
@@ -240,7 +249,10 @@ class Activation {
       controller.abort(new SlctError("lock_error", `this worker no longer holds run ${this.#state.ID}`));
   }
 
-  /** @returns whether the run is put back */
+  /**
+   * Drops the steps that a corrected bug has executed on its way out.
+   * @returns whether that has ended the lease
+   */
   async #dropWayOut(): Promise<boolean> {
     const patch = await dropWayOut(this.#state, this.#data, this.#lease, this.#runtime);
     if (patch === undefined) return false;
@@ -268,12 +280,12 @@ class Activation {
     };
   }
 
-  /** To be stored before a process is left: which steps have ended, and which attempts have begun. */
+  /** The patch to store before the worker leaves the run: which steps have ended, and which attempts have begun. */
   async #rescue(error: unknown): Promise<Patch | undefined> {
     const { run } = this.#runner;
     if (this.#begun.size === 0 && (!hasThrownBug(run) || run.stored.data.threw)) return undefined;
     const request = rescueOf(run, this.#lossBy(error));
-    // The signal of the holder may have aborted already.
+    // The upload gets a timeout of its own, because the signal of the lease may have aborted already.
     return (await patchOf(request, { ...this.#coding, options: { timeoutMs: rescueMsMax } })).patch;
   }
 
@@ -330,10 +342,11 @@ class Activation {
 
   #begin(due: DueStep): void {
     const { step, attempt, lastDetails } = due;
-    // After a refused put-back the code runs again, and asks again for the steps that still run.
+    // After a refused commit the code executes again, and asks again for the steps that still run.
     if (this.#steps.has(step.op)) return;
     const { LastDetails: last } = this.#state;
-    // Of an attempt whose worker died. After a failed attempt they are stored with its error.
+    // These details are the last heartbeat of an attempt whose worker died. A failed attempt stores its details with
+    // its error instead.
     const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
     const report = (details: Json) => this.#lease.send({ kind: "heartbeat", op: step.op, details });
     const controller = new AbortController();
@@ -398,7 +411,7 @@ class Activation {
     return true;
   }
 
-  /** Labels came with journals. */
+  /** A cluster that has journals has labels too, so one question settles both. */
   async #askForJournals(): Promise<void> {
     const { client } = this.#lease;
     if (!client || !(await hasJournals(this.#state.ID, client, this.#runtime.clock))) return;
@@ -458,7 +471,7 @@ class Activation {
     }
   }
 
-  /** Adds what the interpreter cannot find out. */
+  /** Adds to a refusal what the interpreter cannot find out: the decoded result, or the buffer of the channel. */
   async #completed(refusal: Refusal): Promise<Refusal> {
     if (refusal.kind === "resolved") {
       const [result = refusal.result] = await readResults(this.#coding, [refusal.result]);
@@ -503,7 +516,7 @@ class Activation {
         owed: run.ending.owed && { ...run.ending.owed, ...(run.ending.keeps !== "all" && { isFinal: true }) },
       });
     else this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
-    // The SDK's own processes have no inboxes.
+    // The SDK's own workflows have no inboxes, so they cannot have unread signals.
     if (outcome && !isBuiltIn(run.origin.workflow))
       await this.#runtime.unread.report(
         { subject, hasInbox: instance.hasInbox, received: run.durable.takeover.received, names: run.notes.inboxNames },

@@ -10,7 +10,7 @@ import { serviceOf, type SessionRequests } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 
 export interface Identity extends Pick<Settings, "hasOwnName"> {
-  /** The name under which it holds runs. Default: that of the client. */
+  /** The name under which the worker holds runs. Default: the name of the client. */
   readonly worker: string | undefined;
 }
 

@@ -38,7 +38,10 @@ export interface StepEnd {
   readonly op: string;
   readonly result: StepResult;
   readonly span: Span;
-  /** To be called when the code has got the result. Returns what the line about the end of the process should name. */
+  /**
+   * Reports the attempt. Call it when the code has got the result. It returns the subject for the log line about the
+   * end of the run.
+   */
   readonly report: (isRetried: boolean, runner: Runner) => Subject;
 }
 
@@ -59,7 +62,7 @@ export interface Attempt {
   readonly look: (isForced: boolean) => Promise<void>;
 }
 
-/** Never rejects. */
+/** Runs the function of the step once. It never rejects: an error is part of the result. */
 export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEnd> {
   const { workflow, attempt, runtime } = given;
   const subject = Object.assign({}, workflow, { step: step.name, attempt });
@@ -99,7 +102,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       details = toPlainJson(said, `heartbeat of ${step.is}`);
       report(details);
     } catch (error) {
-      // The step works all the same, and the lock is extended without its details.
+      // The step continues all the same, and the lease is extended without its details.
       runtime.warn((error as Error).message);
     }
   };
@@ -159,7 +162,7 @@ function intercepted(step: OpenStep, context: StepContext, { runtime, runner, wo
   return intercept(interceptors, task ? "activity" : "step", call, () => code.run(context));
 }
 
-/** Undefined unless the run is a task of this activity. */
+/** The input of the task. Undefined unless the run is a task of this activity. */
 function taskOf({ origin, data }: Run, activity: string): { readonly input: unknown } | undefined {
   const task = origin.workflow.task && (inputOf(data) as { readonly activity: string; readonly input: unknown });
   return task?.activity === activity ? task : undefined;
@@ -169,7 +172,7 @@ function taskOf({ origin, data }: Run, activity: string): { readonly input: unkn
 class Limits {
   /** Rejects when the attempt exceeds a limit. */
   readonly exceeded: Promise<never>;
-  /** To be called at each heartbeat. */
+  /** Call this at each heartbeat. It starts the heartbeat's timer again. */
   heard: () => void = () => undefined;
   #cancel: (() => void)[] = [];
 
@@ -204,7 +207,8 @@ class Limits {
 }
 
 /**
- * The result as JSON. `() => seen.add(key)` returns a whole Set, which nobody needs: it is an error only if it is used.
+ * Turns the result into JSON. A step such as `() => seen.add(key)` returns a whole Set that nobody needs, so such a
+ * value is an error only if the code uses it.
  * @throws Failure, because another attempt would not give JSON either
  */
 function checked(value: unknown, { is }: OpenStep, { instance }: Runner): StepResult {

@@ -1,5 +1,5 @@
 /**
- * The two ways on for a run that a bug has paused. An interruption ends it, and corrected code continues it.
+ * The two ways out of the pause that a bug has caused: an interruption ends the run, and corrected code continues it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import {
@@ -35,7 +35,10 @@ export function isBreak(error: unknown): error is SlctError {
   return isLasting(error) && isSlctError(error, "bug", "journal_mismatch", "not_durable", "too_large");
 }
 
-/** The run as it was handed out. Undefined for an object and its messages. */
+/**
+ * The run as it was delivered, for `endIfInterrupted`. Undefined for an object and its messages, which end in their own
+ * way.
+ */
 export async function storedWreck(
   state: StateOut,
   data: StoredData,
@@ -82,7 +85,10 @@ function withResults(wreck: Wreck, results: readonly ResultOut[]): Wreck {
   return { ...wreck, data, results: [...wreck.results, ...results] };
 }
 
-/** The put-back that drops what a bug has executed on its way out, if the code has been corrected: see interpreter/way-out.ts. */
+/**
+ * The final commit that drops what a bug has executed on its way out, if the code has been corrected: see
+ * interpreter/way-out.ts.
+ */
 export async function dropWayOut(
   state: StateOut,
   stored: StoredData,
@@ -98,7 +104,8 @@ export async function dropWayOut(
   const finished = [...settings.data.journal, ...(settings.data.ended ?? [])];
   const dropped = finished.flatMap(({ op, is }) => (kept.has(op) ? [] : (nameIn(is) ?? [])));
   if (dropped.length > 0) settings.log.lines.warn(droppedText([...new Set(dropped)]));
-  // Workers ignore the result of a timer that no step waits for.
+  // This select fires at once, so that the run is delivered again. Workers ignore its result, because no step waits for
+  // that timer.
   const Add = [{ ID: retrySelect(startSelect, 0), Cases: [{ Op: caseOps.default }] }];
   return { ...(await rewritten(data, settings.data.journal, coding)), Add };
 }

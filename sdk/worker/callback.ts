@@ -1,6 +1,6 @@
 /**
- * A state that came with a callback. All changes are collected and sent back in the answer. Later results come with the
- * next call, and the lock lasts as long as the service waits for the answer.
+ * A state that came with a callback. All changes are collected and sent back in the response. Later results come with
+ * the next call, and the lease lasts as long as the service waits for the response.
  */
 import type { PutBody, SelectBody } from "../../protocol/requests.js";
 import type { StateOut } from "../../protocol/responses.js";
@@ -15,13 +15,16 @@ export class Callback {
     this.#state = state;
   }
 
-  /** Changes are stored only with the answer. After a crash before that, the steps of this call run again. */
+  /**
+   * Collects the changes, which are stored only with the response. After a crash before that, the steps of this call
+   * run again.
+   */
   readonly service: SessionRequests = (call) => {
     if (call.kind === "store") this.#patches.push(call.patch);
     return {};
   };
 
-  /** The answer: the whole state, as in a PUT. */
+  /** The body of the response: the whole state, as in a PUT. */
   answer(): PutBody {
     const { Selects, Vars, Callback } = this.#state;
     const last = this.#patches.at(-1);
@@ -29,7 +32,7 @@ export class Callback {
       this.#patches.flatMap((one) => list(one) ?? []);
     const cancelled = new Set(all((one) => one.Cancel));
     const kept = Selects.filter(({ ID, Result }) => !Result && !cancelled.has(ID) && !last?.Replace?.includes(ID));
-    // Nodes before cluster version 3 refuse these members, even if they are empty.
+    // Empty lists for limits are left out, because a node without limits refuses these fields even if they are empty.
     const some: <T>(...given: Parameters<typeof all<T>>) => T[] | undefined = (list) =>
       all(list).length > 0 ? all(list) : undefined;
     // A select that was added and cancelled in the same call is left out.

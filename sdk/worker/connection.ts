@@ -11,19 +11,25 @@ export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "t
   readonly client?: Client;
   /**
    * The name in `slct workers` and in the history of a run, at most 119 bytes. A worker that sends heartbeats adds `#`
-   * and a random part. Default: the host and the process ID.
+   * and a random part. Default: the host name and the PID.
    */
   readonly name?: string;
 }
 
-/** @throws TypeError if the client is of another namespace */
+/**
+ * Gives the client of a connection. Undefined if it has neither a client nor endpoints.
+ * @throws TypeError if the client is of another namespace
+ */
 export function clientOf(connection: Connection & Pick<ClientOptions, "interceptors">): Client | undefined {
   const client = plainClientOf(connection);
   const interceptors = (connection.interceptors ?? []).filter((one) => one.request);
   return client && interceptors.length > 0 ? hooked(client, interceptors) : client;
 }
 
-/** The program may use the same client for its own calls, so that stays as it is. */
+/**
+ * Wraps the calls of the client in the interceptors. It makes a new object, because the program may use the same client
+ * for its own calls.
+ */
 function hooked(client: Client, interceptors: readonly ClientInterceptor[]): Client {
   const calls = Object.entries(client).flatMap(([name, call]: [string, unknown]) => {
     if (typeof call !== "function") return [];
@@ -48,7 +54,7 @@ function plainClientOf(connection: Connection): Client | undefined {
   });
 }
 
-/** A name that no other worker has, also no earlier run of this program in the same container. */
+/** A name that no other worker has, not even an earlier start of this program in the same container. */
 export function uniqueName({ name = ownName() ?? "worker" }: Connection): string {
   return `${name}#${randomHex(4)}`;
 }

@@ -32,7 +32,10 @@ export class Declarations {
   /** The workflows and activities that have limits. */
   readonly limited: readonly string[];
   readonly hasOptions: boolean;
-  /** The stored definitions that its runs must follow instead of the code: they have stops, or the limits of newer workers. */
+  /**
+   * The stored definitions that this worker's runs must follow instead of the code, because they have stops, or the
+   * limits of newer workers.
+   */
   #overruling: readonly DefinitionOut[] = [];
   #underWay: Promise<unknown> | undefined;
 
@@ -55,14 +58,17 @@ export class Declarations {
     this.hasOptions = this.#all.some(hasOptions);
   }
 
-  /** @returns false if the cluster version is too low */
+  /**
+   * Stores the definitions in the cluster.
+   * @returns false if the cluster version is too low
+   */
   declare(client: Client, options: DeclareOptions): Promise<boolean> {
     const declared = this.#declare(client, options);
     this.#underWay ??= declared.catch(() => undefined);
     return declared;
   }
 
-  /** Whether newer workers have other limits, so that its own ones are not stored yet. */
+  /** Whether newer workers have declared other limits, so that the limits of this worker are not stored yet. */
   get isOld(): boolean {
     return this.#overruling.some((stored) => this.#differs(stored));
   }
@@ -101,7 +107,7 @@ export class Declarations {
       return stored !== undefined;
     } catch (error) {
       if (!isSlctError(error, "forbidden", "too_many")) throw error;
-      // The first worker of a run applies its timeout and its priority in any case.
+      // Only limits need a warning. The first worker of a run applies its timeout and its priority in any case.
       if (this.limited.length > 0)
         this.#warn(
           `the limits of ${this.limited.join(", ")} are not declared, so nobody can change them: ${error.message}`,
@@ -195,7 +201,7 @@ const risingMs = [100, 400, 1500];
 export interface Declaring {
   /** For a worker with limits, it resolves when the cluster has them or a request has failed. */
   readonly begun: Promise<void> | undefined;
-  /** To be called after answers of the cluster, because they tell when its version has risen or it was restored. */
+  /** Call this after responses of the cluster, because they tell when its version has risen or it was restored. */
   heard(): void;
   stop(): void;
 }
@@ -213,7 +219,7 @@ export function startDeclaring(
   let begin = (): void => undefined;
   let cancel = (): void => undefined;
   let awaitsVersion = false;
-  /** The restore that the cluster had told when it stored the definitions. A later one may have removed them. */
+  /** The restore that the cluster reported when it stored the definitions. A later restore may have removed them. */
   let declaredIn: { readonly restore: string | undefined } | undefined;
   const repeatAfter = (ms: number) => {
     if (!signal.aborted) cancel = clock.after(ms, attempt);
@@ -221,7 +227,7 @@ export function startDeclaring(
   const declare = async () => {
     if (await declarations.declare(client, { signal, onRetry: begin, worker })) {
       declaredIn = { restore: restoreOf(client) };
-      // If the newer workers go, this is a rollback.
+      // The worker keeps declaring: if the newer workers disappear, this is a rollback, and its limits must count.
       if (declarations.isOld) repeatAfter(pauseMs);
       return begin();
     }

@@ -26,7 +26,9 @@ import { reasonOf } from "./reports.js";
 import type { SessionRequests } from "./requests.js";
 import type { Runtime } from "./runtime.js";
 
-/** The default reason of an abort is a new error, with a stack that nobody reads. */
+/**
+ * Requests are aborted with this one error, because the default reason is a new error with a stack that nobody reads.
+ */
 const cancelled = new Error("the answer is no longer needed");
 const halted = new SlctError("lock_error", "the worker has halted");
 
@@ -34,7 +36,7 @@ const halted = new SlctError("lock_error", "the worker has halted");
 export interface DriverHooks {
   /** Gives the state from which a run that has arrived is opened. */
   readonly opening: (state: StateOut) => StateOut;
-  /** The service is away, or refuses the polls. */
+  /** Called when the service cannot be reached, or refuses the polls. */
   readonly noContact: (error: unknown) => void;
 }
 
@@ -46,7 +48,7 @@ export class Driver {
   readonly #service: SessionRequests;
   readonly #client: Client | undefined;
   readonly #requests = new Map<RequestId, AbortController>();
-  /** To make a signal takes about 2 % of the time of a step, so requests reuse them. */
+  /** Making a signal takes about 2 % of the time of a step, so requests reuse these controllers. */
   readonly #spare: AbortController[] = [];
   readonly #holders = new Map<Delivery, LeaseHandle>();
   readonly #hooks: DriverHooks | undefined;
@@ -79,7 +81,7 @@ export class Driver {
     return this.#session.holds(id);
   }
 
-  /** Ends all work as a crash would: it sends no further request, and so leaves its locks as they are. */
+  /** Ends all work as a crash would: the worker sends no further request, and so leaves its leases as they are. */
   halt(): void {
     this.#isHalted = true;
     this.#cancelTimer?.();
@@ -90,7 +92,8 @@ export class Driver {
   step(event: Event): void {
     if (this.#isHalted) return;
     this.#session.step(event, this.#runtime.clock.now());
-    // An effect may call user code, which may cause the next event.
+    // An effect may call user code, which may cause the next event. The outer call then performs the effects of that
+    // event too.
     if (this.#isPerforming) return;
     this.#isPerforming = true;
     try {
@@ -149,7 +152,10 @@ export class Driver {
     this.step({ kind: "answered", request, outcome });
   }
 
-  /** No codec covers the reason why a run is left. The log has its places. */
+  /**
+   * No codec covers the reason for a pause, so a worker with a codec removes the lines of code from it. The log still
+   * has them.
+   */
   #storable(call: Call): Call {
     const isHidden = this.#runtime.codecs.length > 0 && "reason" in call && typeof call.reason === "string";
     return isHidden ? { ...call, reason: withoutPlaces(call.reason) } : call;

@@ -7,10 +7,15 @@ import { reasonToPause, step, type Run } from "../interpreter/for-worker.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
-/** The answer to a callback cannot both store and pause a run. There the step waits for `retry --now`, or for a year. */
+/**
+ * The response to a callback cannot both store and pause a run. There the step waits for `retry --now`, or for a year.
+ */
 const unpausedMs = 365 * 86_400_000;
 
-/** To be called before a put-back. @param state as it was handed out */
+/**
+ * Pauses the run if one of its steps is exhausted. Call it before the final commit.
+ * @param state the state as it was delivered
+ */
 export async function pauseIfExhausted(run: Run, state: StateOut, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const reason = reasonToPause(run, runtime.codecs.length > 0);
   if (reason === undefined || comesBack(run, state)) return;
@@ -20,7 +25,10 @@ export async function pauseIfExhausted(run: Run, state: StateOut, lease: LeaseHa
   runtime.reports.left("paused", subject, new Error(reason));
 }
 
-/** A cancellation that has come under this lease would end the pause at once. It brings the run back, which is paused then. */
+/**
+ * Whether a cancellation has come under this lease. It would end a pause at once. But it also causes another delivery,
+ * so the run is paused then.
+ */
 function comesBack({ journal }: Run, { Selects }: StateOut): boolean {
   const isOpenAtDelivery = Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   return isOpenAtDelivery && journal.get(cancelSelect) !== undefined;

@@ -10,10 +10,10 @@ import { ignoring } from "../values/errors.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
-/** Children that are read at the same time. */
+/** The most children that are read at the same time. */
 const parallelMax = 16;
 
-/** To be called before a commit, which then cancels only the children of this run. */
+/** Call this before a commit, so that the commit cancels only the children of this run. */
 export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const ids = namedToCancel(run);
   for (let at = 0; at < ids.length; at += parallelMax) {
@@ -25,7 +25,7 @@ export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime
   }
 }
 
-/** Undefined if the run has no parent, or if this worker cannot read it. */
+/** The ID of the run that has started `id`. Undefined if there is none, or if this worker cannot read it. */
 async function parentOf(id: string, { client, signal }: LeaseHandle, { codecs }: Runtime): Promise<string | undefined> {
   const state = await client?.getState(id, { journal: false, signal }).catch(ignoring("not_found", "forbidden"));
   const data: unknown = state && (await decode(codecs, state.Data).catch(() => undefined));

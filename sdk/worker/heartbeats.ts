@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes the heartbeats of steps. They are in the details of the lease, beside fields that nodes read.
+ * Encodes and decodes the heartbeats of steps. They are in the details of the lease, next to fields that nodes must be
+ * able to read.
  */
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { isEncodedValue } from "../../protocol/encoded-values.js";

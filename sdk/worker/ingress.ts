@@ -1,9 +1,9 @@
 /**
  * Calls handlers of services and objects over HTTP: `POST /mail/welcome`, `POST /account/alice/add`.
  *
- * A request starts a process whose key is the `Idempotency-Key`, and is answered only when that is stored. So a
- * repeated request has no further effect, and the call is completed even if this program crashes. Authentication is not
- * part of it.
+ * A request starts a run whose key is the `Idempotency-Key`, and gets its response only when that run is stored. So a
+ * repeated request has no further effect, and the call is completed even if this program crashes. The gateway does no
+ * authentication.
  */
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
@@ -34,13 +34,13 @@ export interface IngressOptions extends Connection {
   readonly callback?: string;
 }
 
-/** The process that a request is about. */
+/** The run that a request is about. */
 interface Called {
   readonly ref: Handlers[string];
-  /** The process' key. */
+  /** The key of the run. */
   readonly key: string;
   readonly id: string;
-  /** The path that answers with the result. */
+  /** The path at which a GET reads the result. */
   readonly location: string;
 }
 
@@ -76,7 +76,8 @@ export function ingress(options: IngressOptions): Handler {
       const ref: MessageRef = called.ref.accepts ? { ...called.ref, isChecked: true } : external(called.ref);
       const how = {
         id: called.key,
-        // Not the input: a schema may give another one for the same body, for example with the time.
+        // A repeated request is recognized by its body. The input would not do, because a schema may make another one
+        // from the same body, for example with the time.
         request: body,
         ...(startAt !== undefined && { startAt }),
         ...(options.callback !== undefined && { callback: options.callback }),
@@ -98,7 +99,10 @@ export function ingress(options: IngressOptions): Handler {
   };
 }
 
-/** @param posted the idempotency key of a POST. Undefined for a GET, which has it in the path */
+/**
+ * Finds the handler that a path names.
+ * @param posted the idempotency key of a POST. Undefined for a GET, which has the key in its path
+ */
 function find(
   { services = [], objects = [], path = "" }: IngressOptions,
   url: URL,
@@ -154,7 +158,7 @@ async function bodyOf(request: Request): Promise<Json> {
   }
 }
 
-/** The result, or 202 with the path where it will be. */
+/** Responds with the result, or with 202 and the path where the result will be. */
 async function respond(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
     const text = JSON.stringify((await client.result(called.id, { wait, signal })) ?? null, bytesReplacer);

@@ -1,5 +1,5 @@
 /**
- * The journals of states, where processes with many steps keep what they have recorded.
+ * Reads the journal of a state, where a run with many steps keeps what it has recorded.
  */
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";

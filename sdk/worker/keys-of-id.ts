@@ -1,8 +1,8 @@
 /**
  * Gives a run the idempotency keys that follow from its ID, if its workflow asks for them.
  *
- * The second half of a seed is the source of all keys of a run and of its children (runs/format/random.ts). It is stored before
- * the first step begins, so repairs and workers of every release use the same keys.
+ * The second half of a seed is the source of all keys of a run and of its children (runs/format/random.ts). It is
+ * stored before the first step begins, so repairs and all other workers use the same keys.
  */
 import type { StateOut } from "../../protocol/responses.js";
 import { readData } from "../../runs/format/format.js";
@@ -34,8 +34,9 @@ export async function withKeysOfId(
 }
 
 /**
- * A repair decides about the keys of its run, and a parent about those of its children: both must be able to give new ones.
- * A schedule gives each of its runs an ID of its own.
+ * Whether the keys of a run may still be replaced. A repair decides about the keys of its run, and a parent about those
+ * of its children, because both must be able to give new ones. The runs of a schedule are an exception, because each
+ * has an ID of its own.
  */
 function hasUnusedKeys({ journal, ended, retries, retried, parent }: StoredData): boolean {
   const isUnbegun = journal?.length === 0 && (ended ?? retries ?? retried) === undefined;

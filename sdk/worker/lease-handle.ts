@@ -1,5 +1,5 @@
 /**
- * The way from the code of one run to the session: it turns the session's effects into promises. It decides nothing.
+ * Connects the execution of one run to its session, and turns the session's effects into promises. It decides nothing.
  */
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
@@ -7,22 +7,25 @@ import type { Patch, Unsaved, RunEffect, RunEvent, Step } from "../session/types
 import type { StepEnd } from "./attempt.js";
 import { subjectOf, type Subject } from "./logger.js";
 
-/** A step has ended, or results have come while steps ran. A function continues a step that has waited for those before it. */
+/**
+ * What arrives while steps run: the end of a step, or new results. A function continues a step that has waited until
+ * the code has the arrivals before it.
+ */
 export type Arrival = StepEnd | readonly ResultOut[] | (() => void);
 
 export class LeaseHandle {
-  /** For lines about the process. The version is known when its data is read. */
+  /** What log lines say about the run. The version is added when the run's data is read. */
   subject: Subject;
-  /** For reads. `serve` without endpoints has none. */
+  /** The client for reads. `serve` without endpoints has none. */
   readonly client: Client | undefined;
-  /** To be set before the code throws. */
+  /** What the session should save when the execution throws. Set it before throwing. */
   remains: Unsaved = {};
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;
   readonly #arrivals: Arrival[] = [];
   readonly #looking: (() => void)[] = [];
-  /** The code waits for one thing at a time. */
+  /** Settles the request that is open. The execution has at most one at a time. */
   #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
 
@@ -32,17 +35,20 @@ export class LeaseHandle {
     this.send = send;
   }
 
-  /** Aborts when the lock is lost, or the worker stops. */
+  /** Aborts when the lease is lost, or the worker stops. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** Needs no signal, which is slow to make. */
+  /** Throws the reason of `signal`. It reads `signal` only after an abort, because a signal is slow to make. */
   throwIfAborted(): void {
     if (this.#isAborted) this.signal.throwIfAborted();
   }
 
-  /** Stores a change. Without the lock, the run is put back. @throws the refusal; the reason of `signal` */
+  /**
+   * Stores a change. Without `keepsLease`, this is the final commit.
+   * @throws the refusal; the reason of `signal`
+   */
   async store(patch: Patch, keepsLock = false): Promise<void> {
     await this.#ask({ kind: "store", patch, keepsLock });
   }
@@ -67,7 +73,10 @@ export class LeaseHandle {
     });
   }
 
-  /** Undefined if nothing has arrived, and the code has something else to do. @throws the reason of `signal` */
+  /**
+   * Waits for the next arrival. Undefined if nothing has arrived, and `hasOther` says that there is other work.
+   * @throws the reason of `signal`
+   */
   async next(hasOther: () => boolean): Promise<Arrival | undefined> {
     for (;;) {
       this.throwIfAborted();
@@ -83,7 +92,7 @@ export class LeaseHandle {
     return arrival !== undefined && isWanted(arrival) ? this.#arrivals.shift() : undefined;
   }
 
-  /** Wakes {@link next}. Without an arrival, that asks `hasOther` again. */
+  /** Wakes {@link next}. Without an arrival, `next` asks `hasOther` again. */
   wake(arrival?: Arrival): void {
     if (arrival) this.#arrivals.push(arrival);
     this.#wake?.();

@@ -25,7 +25,7 @@ export interface Logger {
 /** What a line is about. Its fields have these names. */
 export interface Subject {
   readonly processId: string;
-  /** Its name. */
+  /** The name of the workflow. */
   readonly process: string;
   readonly version?: string;
   readonly step?: string;
@@ -37,17 +37,17 @@ export interface Line {
   readonly text: string;
   readonly subject?: Subject | undefined;
   readonly fields?: object | undefined;
-  /** User code wrote it. The text names neither the subject nor the fields. */
+  /** User code wrote the line, so its text names neither the subject nor the fields. */
   readonly isForeign?: true;
   /** What was thrown. */
   readonly error?: unknown;
 }
 
-/** Levels of objects that `console` shows. */
+/** The most levels of nested objects that `console` shows. */
 const depthMax = 4;
 const textLengthMax = 4000;
 
-/** Never throws: a logger that fails must not stop a process. */
+/** Writes one line. It never throws, because a logger that fails must not stop a run. */
 export function writeTo(logger: Logger, { level, text, subject, fields, isForeign, error }: Line, noun?: Noun): void {
   const own = fields instanceof Error ? { err: fields } : fields;
   const clean = oneLine(text);
@@ -59,14 +59,14 @@ export function writeTo(logger: Logger, { level, text, subject, fields, isForeig
       return logger[level](`${name}${clean}${own === undefined ? "" : ` ${shortOf(own)}`}`);
     }
     const all = { ...own, ...subject, ...(stack !== undefined && { stack }) };
-    // Loggers print all that is enumerable, and an error may hold a request with its secrets.
+    // The error is not enumerable, because loggers print all that is, and an error may hold a request with its secrets.
     if (error != null) Object.defineProperty(all, "err", { value: error, configurable: true, writable: true });
     return takesFieldsFirst(logger) ? logger[level](all, clean) : logger[level](clean, all);
   };
   try {
     unwatched(write);
   } catch {
-    // There is no place where this could be said.
+    // The logger has failed, so nothing is left to report this to.
   }
 }
 
@@ -94,7 +94,7 @@ export function nameOf({ processId, version, step, attempt }: Subject, noun: Nou
   return parts.join(", ");
 }
 
-/** Without control characters, line breaks, characters that turn the direction, and passwords in URLs. */
+/** Removes control characters, line breaks, characters that turn the direction of text, and passwords in URLs. */
 export function oneLine(text: string): string {
   return text
     .slice(0, textLengthMax)
@@ -103,7 +103,7 @@ export function oneLine(text: string): string {
     .trim();
 }
 
-/** Others have no `table`. Only the text is shown there, because objects would take several lines. */
+/** Only `console` has `table`. It gets one string for each line, because it would print objects on several lines. */
 function isConsole(logger: Logger): boolean {
   return "table" in logger;
 }

@@ -36,7 +36,7 @@ export interface MetricsRegister {
   registerMetric(metric: never): void;
 }
 
-/** Upper bounds of the classes of a histogram, seconds. */
+/** The upper bounds of a histogram's buckets, in seconds. */
 const bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, Infinity];
 /** The most combinations of labels. Names of steps may have IDs in them, and a metric must not grow with these. */
 const seriesMax = 1000;
@@ -48,7 +48,9 @@ interface Series {
   readonly counts: number[];
 }
 
-/** A counter or a histogram. Each of its labels `result` has few values. */
+/**
+ * A counter or a histogram. When it has too many series, new ones keep only the label `result`, which has few values.
+ */
 class Sums implements WorkerMetric {
   readonly name: string;
   readonly type: "counter" | "histogram";
@@ -141,7 +143,7 @@ export class WorkerMetrics {
   );
   readonly #running = this.#sum("slct_worker_running", "Runs that the worker executes now", ({ running }) => running);
 
-  /** Workers with the same register share their metrics, because it takes each name once. */
+  /** Workers with the same register share their metrics, because a register takes each name only once. */
   static in(register: MetricsRegister): WorkerMetrics {
     const metrics = known.get(register) ?? new WorkerMetrics();
     known.set(register, metrics);

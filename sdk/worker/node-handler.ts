@@ -23,7 +23,7 @@ export interface NodeResponse {
 
 const readBefore =
   "the body of the request was read before, perhaps by express.json(): put this handler before any body parser";
-/** More than the largest call of the service. */
+/** The largest body that is read. It is more than the service ever sends. */
 const bytesMax = 8 * 1024 * 1024;
 
 /**
@@ -34,7 +34,7 @@ export function nodeHandler(handler: Handler): (req: NodeRequest, res: NodeRespo
   let isWarned = false;
   return (req, res) => {
     if (req.readableDidRead === true) {
-      // The service shows only the status of a failed call.
+      // The mistake is also logged, because the service shows only the status of a failed call.
       if (!isWarned) console.error(`slct: ${readBefore}`);
       isWarned = true;
       res.writeHead(500, { "content-type": "text/plain" });

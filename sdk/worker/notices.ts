@@ -1,5 +1,6 @@
 /**
- * What a running run has to tell its limits: that it has begun, and that a step holds the queue. It goes with the next commit.
+ * What a run has to tell its limits: that it has begun, and that a step holds the queue. These notices go with the next
+ * commit.
  */
 import type { Admitted } from "../../runs/rules/take-limits.js";
 import type { RestBody } from "../../protocol/requests.js";
@@ -10,7 +11,7 @@ import type { Runtime } from "./runtime.js";
 
 /** The longest time for which a step can hold a queue. */
 const holdMsMax = 24 * 3_600_000;
-/** Rests of one commit. */
+/** The most holds of queues (`Rest`) in one commit. */
 const restsMax = 16;
 
 export class Notices {
@@ -30,12 +31,15 @@ export class Notices {
     return this.#spend.length + this.#free.length + this.#rests.length;
   }
 
-  /** The first steps of the run have begun. */
+  /** Call this when the first steps of the run have begun. */
   begun(): void {
     this.#hasBegun = true;
   }
 
-  /** @param name of a limit. Default: all limits of the run, and those of the takes around the step `op` */
+  /**
+   * Lets no other run pass the limits for `ms`.
+   * @param name the name of a limit. Default: all limits of the run, and those of the takes around the step `op`
+   */
   hold(run: Run, op: string, ms: number, name: string | undefined): void {
     const { data } = run;
     const demands = demandsOf(this.#runtime.registry.find(data), this.#runtime);
@@ -53,9 +57,9 @@ export class Notices {
     }
   }
 
-  /** Those for the next commit. */
+  /** The notices for the next commit. */
   due(keepsLock: boolean): LimitNotices {
-    // A step that waits for this commit begins only after its answer, so a rate must not count the start yet.
+    // A step that waits for this commit begins only after the response, so a rate must not count the start yet.
     const isEarly = keepsLock && !this.#hasBegun && this.#free.length === 0;
     return {
       ...(this.#spend.length > 0 && !isEarly && { Spend: this.#spend }),
@@ -64,7 +68,9 @@ export class Notices {
     };
   }
 
-  /** A step may have held a queue again while they were on their way. */
+  /**
+   * Removes the notices that a commit has stored. A step may have held a queue again meanwhile, and that notice stays.
+   */
   stored({ Spend, Free, Rest }: LimitNotices): void {
     if (Spend) this.#spend = [];
     if (Free) this.#free = [];

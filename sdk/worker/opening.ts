@@ -1,5 +1,5 @@
 /**
- * Finds the code for a stored process, and restores the process from its journal.
+ * Finds the code for a stored run, and restores the run from its journal.
  */
 import { bugInMove } from "../../runs/format/pauses.js";
 import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
@@ -23,8 +23,8 @@ import type { Runtime } from "./runtime.js";
 import { isServed } from "../../protocol/serves.js";
 
 /**
- * How long a task waits for a worker that knows its activity, and a process that does not fit a new version for one that
- * has its own. Then the task fails, and the process is paused.
+ * How long a task waits for a worker that knows its activity, and how long a run that does not fit a new version waits
+ * for a worker with its own version. Then the task fails, and the run is paused.
  */
 const deploymentMs = 5 * 60_000;
 
@@ -40,14 +40,20 @@ export async function open(state: StateOut, data: StoredData, lease: LeaseHandle
   throw leftFor(error, runner.run, state, runtime);
 }
 
-/** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
+/**
+ * Whether the run moves to a new version although a dead worker may have begun its first step, which needs no write:
+ * see interpreter/begun.ts. The SDK's own workflows are safe, because their versions begin alike.
+ */
 function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
   const { id, migrating, workflow, data, mayHaveBegun } = origin;
   const isOwn = isBuiltIn(workflow) || workflow.hasNoSteps || id.startsWith("slct.");
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
 }
 
-/** The error with which a worker leaves a broken run. One that does not fit a new version first waits for its own. */
+/**
+ * The error with which a worker leaves a broken run. A run that does not fit a new version is not paused at once: it
+ * first waits for a worker with its own version.
+ */
 export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Runtime): SlctError {
   const { migrating, workflow, data } = run.origin;
   if (migrating === undefined || run.commits.turns > data.turn) return error;
@@ -59,7 +65,10 @@ export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Ru
   return new SlctError(code, `the run cannot move to version ${workflow.version}: ${why}`, { details: error.details });
 }
 
-/** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
+/**
+ * The final commit for a run that was delivered although it has ended. It closes the result channel again if a repair
+ * has opened that and then died.
+ */
 export async function endedAgain(state: StateOut, data: DoneData, lease: LeaseHandle, runtime: Runtime) {
   const { client } = lease;
   const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
@@ -116,7 +125,7 @@ export function originOf(
   const isMigrated = migratedFrom !== undefined;
   const returned = returnedIn(LastDetails);
   const hasDied = Attempt > 1 || returned?.workerDied === true;
-  // A task has one step, whatever the code.
+  // A task has the same one step in every version, so nothing else can take its key.
   const begun = workflow.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
   const attempts = (begun?.steps.size ?? 0) + (data.ended?.length ?? 0) + Object.keys(data.retries ?? {}).length;
   const isAhead = hasDied || attempts > 0 || (returned?.lostAttempts ?? data.interrupted) !== undefined;
@@ -136,14 +145,20 @@ export function originOf(
   };
 }
 
-/** Workers can share a queue without sharing its activities, and a backlog can be older than any deployment. */
+/**
+ * Whether another worker serves the activity of this task. Workers can share a queue without sharing its activities,
+ * and a backlog can be older than any deployment.
+ */
 async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: LeaseHandle): Promise<boolean> {
   const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(ignoring("forbidden"));
   const offers = ((await asked)?.Workers ?? []).flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves));
   return isServed(offers, taskOf(data)?.activity ?? "");
 }
 
-/** During a deployment another worker may be able to run the process already, or still. */
+/**
+ * Whether the run became ready only a short time ago. During a deployment, another worker may have the code that this
+ * one lacks.
+ */
 function isNew({ Results, UpdatedAt }: StateOut, { clock }: Runtime): boolean {
   return clock.now() - (Results.at(-1)?.At ?? UpdatedAt) < deploymentMs;
 }

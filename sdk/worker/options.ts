@@ -37,7 +37,10 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
 }
 
 const defaults = { concurrency: 100, lease: "30s", linger: "1s", newsAfter: "1s", grace: "10s" } as const;
-/** Pulses, probes and the last waits of a stop need time that passes by itself. The clock of a test stands still. */
+/**
+ * Worker heartbeats, probes and the last waits of a stop need time that passes by itself. So they are off with the
+ * clock of a test, which stands still.
+ */
 const timings = {
   real: { hasWorkerHeartbeat: true, drainMs: 200, lastWaitMs: 1, probeEveryMs: 5000 },
   given: { hasWorkerHeartbeat: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity },
@@ -46,7 +49,7 @@ const timings = {
 const { endpoints, token, namespace, clock } = transportKinds;
 const definition = kind("a definition", (value) => isRecord(value) && "run" in value);
 
-/** What workers and handlers share. */
+/** The options that workers and handlers share. */
 export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
   workflows: listOf("workflows, such as `[order, ...mail.workflows]`", definition),
   processes: listOf("processes, such as `[order, ...mail.processes]`", definition),
@@ -85,7 +88,10 @@ export function warnOfOptions(where: string, options: RuntimeOptions, kinds: Kin
     new Reports({ logger, warn, metrics: undefined, clock }).advise(warning);
 }
 
-/** Also logs the problems of all options. @throws RangeError for what is no duration */
+/**
+ * Turns the options into the settings of a session, and logs their problems.
+ * @throws RangeError for an invalid duration
+ */
 export function settingsOf(
   options: WorkerOptions,
 ): Omit<Settings, "names" | "hasOwnName"> & { hasWorkerHeartbeat: boolean } {

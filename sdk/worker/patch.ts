@@ -20,7 +20,10 @@ import { writtenSelect, writtenState } from "../values/start.js";
 
 export interface Written {
   readonly patch: Patch;
-  /** The run has bytes or a reference in its data or its journal, which workers of 0.3.0 would misread. */
+  /**
+   * The run has bytes or a reference in its data or its journal. Its `minRelease` must keep it from workers that would
+   * misread those.
+   */
   readonly needsNewWorker: boolean;
 }
 
@@ -54,7 +57,7 @@ export async function patchOf({ body, covered }: Request, coding: Coding): Promi
   return { patch, needsNewWorker };
 }
 
-/** All that can have a value of the user. */
+/** All parts of a request that can hold a value of the user. */
 function partsOf({ Data, Journal, Add, Close, Spawn }: Request["body"]): unknown[] {
   const parts: unknown[] = [Data, ...(Journal?.Add ?? [])];
   const addSent = (selects: readonly SelectBody[]) => {

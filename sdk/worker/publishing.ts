@@ -1,5 +1,5 @@
 /**
- * `step.publish` in a worker: where the streams of a run go on, and when published values are written.
+ * `step.publish` in a worker: at which offsets the streams of a run continue, and when published values are written.
  *
  * A value that somebody awaits is written at once. Others are collected, so that a fast model causes few writes.
  */
@@ -15,7 +15,10 @@ export type Publish = (stream: string, value: Stored, options: PublishOptions) =
 /** The time between two writes of values that nobody awaits. */
 const collectMs = 50;
 
-/** The last holder may have stored more than `Data` says. Without a client, the run goes on behind a gap. */
+/**
+ * Makes the outbox of a run. The last worker may have stored more values than `Data` says, so this reads the ends of
+ * the open streams. Without a client, the streams continue after a gap.
+ */
 export async function openOutbox(
   id: string,
   data: StoredData,
@@ -53,14 +56,17 @@ export class Pacer {
     return this.#isHurried || this.#outbox.isFull || sinceMs <= 0 || sinceMs >= collectMs;
   }
 
-  /** To be called when all waiting values are taken for a write, or given up. */
+  /** Call this when all waiting values are taken for a write, or given up. */
   taken(): void {
     this.#cancelTimer?.();
     [this.#isHurried, this.#cancelTimer] = [false, undefined];
     if (this.#outbox.size > 0) this.#writtenMs = this.#clock.now();
   }
 
-  /** @param isOver the attempt has ended, and its values are dropped */
+  /**
+   * Makes the `publish` of one attempt.
+   * @param isOver tells whether the attempt has ended, so that its values are dropped
+   */
   publishFor(author: Author, isOver: () => boolean): Publish {
     const outbox = this.#outbox;
     const kept: Publication[] = [];
@@ -69,7 +75,7 @@ export class Pacer {
     const publish: Publish = (stream, stored, options) => {
       const { length } = JSON.stringify(stored.value);
       const value = { stream, stored, author, length };
-      // An attempt that is aborted can still have a result.
+      // These values are kept even after an abort, because an aborted attempt can still have a result.
       if (options.withResult) {
         outbox.admit(value, { values: kept.length, length: keptLength });
         kept.push(value);
@@ -88,7 +94,10 @@ export class Pacer {
     return publish;
   }
 
-  /** To be called right before the run gets the end of an attempt, so that the next commit has both. */
+  /**
+   * Adds the values that have waited for the result of an attempt. Call it right before the run gets that result, so
+   * that the next commit has both.
+   */
   ended(op: string, hasResult: boolean): void {
     for (const value of (hasResult && this.#kept.get(op)) || []) this.#last = this.#outbox.append(value);
     this.#kept.delete(op);
@@ -100,7 +109,7 @@ export class Pacer {
     this.#wake();
   }
 
-  /** The values that wait are due now. */
+  /** Makes the waiting values due now. */
   hurry(): void {
     if (this.#outbox.size === 0) return;
     this.#isHurried = true;

@@ -1,5 +1,5 @@
 /**
- * The processes that a worker knows, by name and version.
+ * The workflows that a worker knows, by name and version.
  */
 import type { Json } from "../../protocol/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
@@ -14,7 +14,7 @@ import { acceptInput } from "../workflow/accepts.js";
 import { bugOf } from "../workflow/thrown.js";
 import type { AnyProcess, MigrationValues } from "../workflow/definition.js";
 
-/** A process with any types of input and result. */
+/** A workflow with any types of input and result. */
 export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
 
 export interface Found {
@@ -22,11 +22,11 @@ export interface Found {
   readonly data: RunningData;
   /** The earlier version that has written `data`. */
   readonly migratedFrom?: string;
-  /** It was started without a version, and has got this one now. */
+  /** The run was started without a version, and has got this one now. */
   readonly isPinned?: true;
 }
 
-/** Gives `readBytesMax` of the process of a run, by the ID of that run. */
+/** Gives a function that finds the `readBytesMax` of a run's workflow, by the ID of the run. */
 export function readBytesMaxOf(workflows: readonly Runnable[]): (id: string) => number | undefined {
   const byName = new Map((workflows as readonly AnyProcess[]).map((one) => [one.name, one.readBytesMax]));
   return (id) => byName.get(typeOf(id));
@@ -35,7 +35,7 @@ export function readBytesMaxOf(workflows: readonly Runnable[]): (id: string) => 
 export class Registry {
   readonly #workflows: readonly AnyProcess[];
 
-  /** @throws SlctError `bad_request` for two processes with the same name and version */
+  /** @throws SlctError `bad_request` for two workflows with the same name and version */
   constructor(workflows: readonly Runnable[]) {
     this.#workflows = workflows as readonly AnyProcess[];
     for (const { name, version, task } of this.#workflows) {
@@ -48,7 +48,7 @@ export class Registry {
     return [...new Set(this.#workflows.map(({ name }) => name))];
   }
 
-  /** What the polls for each name say that this worker can run. */
+  /** For each name, the versions and activities that this worker offers in its polls. */
   serves(activities: readonly Activity<never, unknown>[]): Map<string, readonly string[]> {
     const servesOf = (name: string) => [
       ...this.#versionsOf(name).flatMap(({ version, migrate }) => (migrate ? [version, upTo(version)] : version)),
@@ -59,13 +59,13 @@ export class Registry {
     return new Map(this.names.map((name) => [name, servesOf(name)]));
   }
 
-  /** A queue may have the name of a process. */
+  /** A queue may have the same name as a workflow, so the caller says which of the two it means. */
   #versionsOf(name: string, isQueue = false): readonly AnyProcess[] {
     return this.#workflows.filter((one) => one.name === name && (one.task ?? false) === isQueue);
   }
 
   /**
-   * Finds the version that `data` was written by. If it is missing, migrates `data` to the last process that has
+   * Finds the version that has written `data`. If this worker lacks it, `data` migrates to the last workflow that has
    * `migrate` and is not older. An object between two messages always moves.
    * @throws SlctError `unknown_process`
    */
@@ -92,7 +92,10 @@ export class Registry {
     return versions.find((one) => one.version === version) ?? successorOf(version, versions);
   }
 
-  /** Of versions without an order, the last one in the list is the newest. @throws SlctError `unknown_process` */
+  /**
+   * Gives a run without a version the newest one. If versions have no order, the last one in the list is the newest.
+   * @throws SlctError `unknown_process`
+   */
   #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
     if (first === undefined)
       throw new SlctError("unknown_process", `${data.process}: this worker has no such workflow`);
@@ -101,7 +104,8 @@ export class Registry {
   }
 
   /**
-   * Applies the schema to an input from outside if the process has limits, because their keys are made of its output.
+   * Applies the schema to an input from outside if the workflow has limits, because their keys are computed from its
+   * output.
    * @returns the data with the accepted input. Undefined if the input is wrong: the code then fails the run
    * @throws SlctError `bug` if the schema throws; `unknown_process`
    */
@@ -164,7 +168,7 @@ function migrated(workflow: AnyProcess, data: RunningData): RunningData {
     version: workflow.version,
     ...(input && { none: undefined, dates: undefined, ...input }),
     ...(isConverted && { raw: true }),
-    // An object never ends, so it cannot wait for its next run to get dates.
+    // An object never ends, so it begins to keep dates between two messages. Other workflows begin with their next run.
     ...(workflow.eager && !hasBegun(data) && { keepsDates: true }),
     ...(isMoved && {
       loops: { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } },

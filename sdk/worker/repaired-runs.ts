@@ -5,7 +5,7 @@ import { repairsChannel } from "../../protocol/names.js";
 import type { Client } from "../client.js";
 import { ignoring } from "../values/errors.js";
 
-/** A schedule watches no more runs than these. */
+/** The most repaired runs that a schedule watches. */
 const foundMax = 30;
 
 /** @returns the IDs of the open runs with this prefix that have the record of a repair, in their order */

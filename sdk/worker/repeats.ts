@@ -17,7 +17,7 @@ interface Kind {
   readonly sinceMs: number;
   readonly periodMs: number;
   readonly texts: Set<string>;
-  /** Lines that were not written. */
+  /** The number of lines that were not written. */
   more: number;
   last?: Line;
   cancel?: () => void;
@@ -33,7 +33,7 @@ export class Repeats {
     this.#write = write;
   }
 
-  /** @param name what these lines have in common, such as the process and the step */
+  /** @param name what these lines have in common, such as the workflow and the step */
   write(name: string, line: Line): void {
     const now = this.#clock.now();
     const before = this.#kinds.get(name);
@@ -48,7 +48,7 @@ export class Repeats {
     kind.cancel ??= this.#clock.after(kind.sinceMs + kind.periodMs - now, () => this.#end(name));
   }
 
-  /** Writes now what is left to say. */
+  /** Writes the counts of all lines that were held back. */
   end(): void {
     for (const name of [...this.#kinds.keys()]) this.#end(name);
     this.#kinds.clear();

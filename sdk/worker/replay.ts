@@ -1,5 +1,5 @@
 /**
- * Runs the code of one process with its journal, without effects: to see where the process is, or where the code no
+ * Executes the code of one run with its journal, without effects. That shows where the run is, or where the code no
  * longer fits the journal.
  *
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
@@ -36,7 +36,7 @@ export interface ReplayOptions {
 
 /** An operation that the code asked for. */
 export interface Traced {
-  /** Its place in the code: `3`, `3.2` in a thread, `4@17.1` in iteration 17 of a loop. */
+  /** The position of the operation in the code: `3`, `3.2` in a branch, `4@17.1` in iteration 17 of a loop. */
   readonly op: string;
   readonly is: string;
   /** The line of the code, such as `order.ts:41`. */
@@ -51,7 +51,7 @@ export interface Traced {
 export interface Mismatch {
   readonly op: string;
   readonly recorded: string;
-  /** Undefined if the code does not ask for anything there. */
+  /** What the code asks for instead. Undefined if it does not ask for anything there. */
   readonly asked?: string;
   readonly place: string;
 }

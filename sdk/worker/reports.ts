@@ -10,7 +10,10 @@ import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subje
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";
 
-/** What became of a process that this worker had. */
+/**
+ * The ways in which a run can leave this worker with an error, each with the level, the text and the advice of its
+ * line.
+ */
 const ends = {
   failed: ["warn", "failed"],
   paused: ["error", "is paused"],
@@ -46,9 +49,9 @@ export interface Attempted {
   readonly result: "done" | "retried" | "failed" | "cancelled";
   readonly seconds: number;
   readonly thrown?: unknown;
-  /** The process has ended by it. One line says both. */
+  /** The failure of this attempt has ended the run. One line then reports both. */
   readonly isLast: boolean;
-  /** It was the last attempt, and the retry policy pauses the run. */
+  /** This was the last attempt, and the retry policy pauses the run. */
   readonly isExhausted?: true;
 }
 
@@ -66,7 +69,7 @@ export class Reports {
   readonly #repeats: Repeats;
   readonly #metrics: WorkerMetrics | undefined;
   readonly #warned = new Set<string>();
-  /** What the attempts threw that have ended their processes, until that is stored. */
+  /** The errors of the attempts that have ended their runs. They are kept until that end is stored. */
   readonly #lastErrors = new WeakMap<Subject, unknown>();
 
   constructor(options: ReportsOptions) {
@@ -76,12 +79,12 @@ export class Reports {
     this.#repeats = new Repeats(options.clock, (line) => this.write(line));
   }
 
-  /** To be called once, if the worker has slots. */
+  /** Adds the slots of a worker to the metrics. Call it once. */
   begin(worker: Measured): void {
     this.#metrics?.workers.add(worker);
   }
 
-  /** To be called when the worker has stopped. */
+  /** Call this when the worker has stopped. */
   end(worker: Measured): void {
     this.#metrics?.workers.delete(worker);
     this.#repeats.end();
@@ -92,23 +95,26 @@ export class Reports {
     this.observer?.polled(result);
   }
 
-  /** A line of the worker itself. */
+  /** Writes a line of the worker itself. */
   write(line: Line): void {
     try {
       this.#put(line);
     } catch {
-      // A `warn` that throws must not stop a process.
+      // A `warn` that throws must not stop a run.
     }
   }
 
-  /** For the lines of user code. */
+  /** Makes the log for the lines of user code. */
   logOf(subject: Subject): RunLog {
     return new RunLog((level, text, fields) => {
       writeTo(this.#logger, { level, text, subject, fields, isForeign: true }, this.#options.noun);
     });
   }
 
-  /** Something to correct in the code. It is said once. @param key identifies the warning if its text varies */
+  /**
+   * Warns of something to correct in the code, but only once.
+   * @param key identifies the warning if its text varies
+   */
   advise(text: string, key = text): void {
     if (this.#warned.has(key)) return;
     if (this.#warned.size >= warnedMax) this.#warned.clear();
@@ -116,7 +122,7 @@ export class Reports {
     this.#put({ level: "warn", text });
   }
 
-  /** A process has ended, and that is stored. */
+  /** Reports a run whose end is stored. */
   ended(subject: Subject, { outcome, hasFailed, owed }: Ending): void {
     if (owed) {
       const one = subjectOf(subject.processId, subject.version);
@@ -137,7 +143,7 @@ export class Reports {
     this.observer?.left(subject, result, error && readError(error));
   }
 
-  /** This worker has a process no longer, because of an error. */
+  /** Reports a run that has left this worker because of an error. */
   left(result: keyof typeof ends, subject: Subject, error: unknown): void {
     const { step, attempt, ...one } = subject;
     this.#metrics?.processes.add({ process: one.process, result });
@@ -165,14 +171,17 @@ export class Reports {
     this.#failure(`${workflow} step ${step}`, { level: "warn", subject, text, error: thrown });
   }
 
-  /** @param inboxes how many signals each has */
+  /**
+   * Reports a run that has ended with unread signals.
+   * @param inboxes says how many signals each inbox has
+   */
   unread(subject: Subject, inboxes: string): void {
     const one = subjectOf(subject.processId, subject.version);
     const text = `${nameOf(one, this.#options.noun)} has ended with unread signals`;
     this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes, thrown: null });
   }
 
-  /** Without a process, for example a call that was refused. */
+  /** Reports a failure that belongs to no run, for example a call that was refused. */
   refused(text: string, error: unknown): void {
     this.#failure(text, { level: "warn", text, error });
   }
@@ -195,7 +204,7 @@ export class Reports {
 /** The message of an error and that of its first cause, such as `fetch failed: connect ECONNREFUSED 127.0.0.1:80`. */
 export function reasonOf(error: unknown): string {
   const { message: whole, cause } = writeError(error);
-  // The message of a bug has its stack.
+  // The message of a bug contains its stack, which is cut off here.
   const [message = ""] = whole.split(/\n\s*at /);
   let first: WrittenError | undefined = cause;
   while (first?.cause) first = first.cause;

@@ -1,5 +1,5 @@
 /**
- * The calls of a session as requests of a client.
+ * Turns the calls of a session into requests of a client.
  */
 import { prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -8,7 +8,7 @@ import { randomHex, type CallOptions } from "../client/request.js";
 import type { StateOptions } from "../client/states.js";
 import type { Call, Once } from "../session/types.js";
 
-/** Answers the calls of a session. callback.ts has one that needs no endpoints. */
+/** Performs the calls of a session. callback.ts has an implementation that needs no endpoints. */
 export type SessionRequests = (
   call: Call,
   options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>,
@@ -16,9 +16,9 @@ export type SessionRequests = (
 
 /** What a worker says of itself. */
 interface Self {
-  /** The name under which runs are held. Default: that of the client. */
+  /** The name under which the worker holds runs. Default: the name of the client. */
   readonly worker?: string | undefined;
-  /** The versions or activities that it has, by the name of the process or queue. */
+  /** The versions or activities that the worker has, by the name of the workflow or queue. */
   readonly serves?: ReadonlyMap<string, readonly string[]>;
 }
 

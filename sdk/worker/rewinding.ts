@@ -26,7 +26,8 @@ import { settingsFor } from "./opening.js";
 import type { Runtime } from "./runtime.js";
 
 /**
- * The put-back that completes a rewind. The run gets its results again: the start, and perhaps a cancellation.
+ * The final commit that completes a rewind. The run then gets its first results again: the start, and perhaps a
+ * cancellation.
  * @throws SlctError `forbidden`, which pauses the run, if a child can neither continue nor start again
  */
 export async function completeRewind(
@@ -35,7 +36,8 @@ export async function completeRewind(
   lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Patch> {
-  // An interruption has come while the run waits for the end of a child. It must not overtake that.
+  // An interruption has come while the run waits for the end of a child. The rewind must finish first, so nothing
+  // changes yet.
   if (state.Selects.some(({ ID, Result }) => ID === startSelect && Result === undefined)) return {};
   const Selects = state.Selects.filter(({ ID }) => !ID.startsWith(inboxSelectPrefix));
   const settings = await settingsFor({ ...state, Selects }, stored, lease, runtime);
@@ -49,7 +51,8 @@ export async function completeRewind(
     const isNew = hasNewKeys(settings.data) && !settings.workflow.task;
     return { ...(await write(isNew ? withTimeOfRepair(data, state.UpdatedAt) : data)), ...resumed(state, stored) };
   }
-  // The run keeps its gaps, so this is repeated. But its journal is settled now, so a reset can name a point there.
+  // The run keeps its gaps, so the next delivery tries again. But its journal is settled now, so a reset can name a
+  // point there.
   const isSettled = stored.gaps?.at === settings.data.journal.length;
   if ("refusal" in outcome && isSettled) throw outcome.refusal;
   const closed = withoutGaps(probed, allGoOn(probed));
@@ -65,7 +68,7 @@ export function isRefusedRewind({ gaps }: StoredData, error: unknown): error is 
 }
 
 const inboxSelectPrefix = "inbox.";
-/** The signals that one put-back takes from the inboxes. */
+/** The most signals that one commit takes from the inboxes. */
 const takenMax = 200;
 
 /** Selects move the signals into the state, so that none is lost if the worker dies. The default case keeps them from waiting. */
@@ -88,7 +91,10 @@ function withSignals(data: RunningData, taken: readonly ResultOut[], { gaps }: S
   return { ...data, received: all.filter(({ Data }) => !dropped.has(storedSignalOf(Data).from ?? "")) };
 }
 
-/** An interruption that has come meanwhile fires again. While the run has waited for a child, it has lost that select. */
+/**
+ * The selects with which the run continues. An interruption that has come meanwhile fires again. A run that has waited
+ * for a child has lost that select, and gets a new one.
+ */
 function resumed({ ID: id, Selects }: StateOut, data: StoredData): Patch {
   const select = Selects.find(({ ID }) => ID === cancelSelect);
   const startAt = data.retried?.at;
@@ -134,12 +140,15 @@ async function childrenOf(
   }
 }
 
-/** Runs the code without effects, until it fits what it gets. @throws SlctError if it does not fit the part that must stay */
+/**
+ * Executes the code without effects, with a shorter journal each time, until the code fits.
+ * @throws SlctError if it does not fit the part that must stay
+ */
 export async function probe(settings: Settings): Promise<Run> {
   try {
     return await probeUntilFitting(settings);
   } catch (error) {
-    // The run may have ended behind the `finally` of a bug.
+    // The journal may have steps that a bug has executed in a `finally`. The code may fit without them.
     const data = settings.data.threw && isBreak(error) && (await probeWayOut(settings, []));
     if (!data) throw error;
     return probe({ ...settings, data });

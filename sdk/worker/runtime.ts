@@ -1,5 +1,5 @@
 /**
- * Shared by all runs of processes in one worker: the definitions, the codecs, and the processes kept in memory.
+ * What all runs in one worker share: the definitions, the codecs, and the waiting runs that are kept in memory.
  */
 import { systemClock, type Clock } from "../client/clock.js";
 import { storesOf } from "../client/access.js";
@@ -26,7 +26,10 @@ import { Unread } from "./unread.js";
 export interface RuntimeOptions {
   /** The workflows that this program executes, in all their versions. */
   readonly workflows?: readonly Runnable[];
-  /** The earlier name of `workflows`. */
+  /**
+   * The same as `workflows`, but log lines then begin with their old noun instead of "run".
+   * @deprecated Use `workflows`.
+   */
   readonly processes?: readonly Runnable[];
   /** The activities that this program executes: results of `implement`. */
   readonly activities?: readonly Implementation[];
@@ -67,11 +70,14 @@ const defaults = { cached: 1000, foreignMs: 2000 } as const;
 
 interface Kept {
   readonly runner: Runner;
-  /** The restore of its cluster, its creation time and its seed. If one of them differs, the stored run is another one. */
+  /**
+   * Identifies the run by the restore of its cluster, its creation time and its seed. If one of them differs, the
+   * stored run is another one.
+   */
   readonly life: string;
 }
 
-/** What {@link Runtime.codingFor} needs of the holder of a run. */
+/** What {@link Runtime.codingFor} needs of the lease of a run. */
 interface Reader {
   readonly client?: object | undefined;
   readonly signal: web.AbortSignal;
@@ -93,13 +99,13 @@ export class Runtime {
   readonly warn: (message: string, key?: string) => void;
   readonly clock: Clock;
   readonly onLate: (id: string, error: SlctError) => void;
-  /** The oldest first. */
+  /** The waiting runs that are kept in memory, the oldest first. */
   readonly #kept = new Map<string, Kept>();
   readonly #keptMax: number;
   readonly #recent = new WeakMap<Reader | Runner, RecentValues>();
   readonly #readBytesMax: (id: string) => number | undefined;
 
-  /** @param worker the name under which it holds runs */
+  /** @param worker the name under which the worker holds runs */
   constructor(options: RuntimeOptions, worker?: string) {
     const workflows = [...(options.workflows ?? []), ...(options.processes ?? [])];
     const { activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
@@ -131,8 +137,9 @@ export class Runtime {
   }
 
   /**
-   * How this worker reads and writes the run of a holder.
-   * @param isPatient it waits as long as it holds the run, because steps have ended or still run
+   * How this worker reads and writes the values of the run that has this lease.
+   * @param isPatient requests to the store wait as long as the lease lasts, because the work of steps would be lost
+   *   otherwise
    */
   codingFor(holder: Reader, isPatient = false): Coding {
     const onRetry = ({ message }: SlctError) =>
@@ -146,7 +153,7 @@ export class Runtime {
     }));
   }
 
-  /** A run that stays in memory does not download its large values again, so its next holder must learn their keys. */
+  /** A run that stays in memory does not download its large values again, so its next lease must learn their keys. */
   shareValues(holder: Reader, runner: Runner): void {
     const recent = this.#recentOf(holder);
     for (const [name, known] of this.#recent.get(runner) ?? []) if (!recent.has(name)) recent.set(name, known);
@@ -173,7 +180,7 @@ export class Runtime {
     this.#kept.delete(id);
   }
 
-  /** Removes a process from memory and returns it, if it is as new as the state. */
+  /** Removes a run from memory, and returns it if it is as new as the state. */
   take(id: string, life: string, turns: number): Runner | undefined {
     const kept = this.#kept.get(id);
     if (kept === undefined) return undefined;

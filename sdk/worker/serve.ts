@@ -1,8 +1,8 @@
 /**
- * Runs processes when the service calls: a handler for web `Request`s.
+ * A handler for web `Request`s that executes runs when the service calls it.
  *
- * With endpoints, results are stored through the API, as a worker does, and the call is answered with 204. Without
- * endpoints, the new state is the answer. Steps are then stored only with the answer.
+ * With endpoints, the handler stores results through the API, as a worker does, and responds with 204. Without
+ * endpoints, the new state is the response. Steps are then stored only with that response.
  */
 import type { StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
@@ -46,7 +46,7 @@ export interface ServeOptions extends RuntimeOptions, Connection {
   readonly waitUntil?: (work: Promise<void>) => void;
 }
 
-/** Answers a web `Request`; never rejects. For `node:http` and express use {@link nodeHandler}. */
+/** Responds to a web `Request`, and never rejects. For `node:http` and express use {@link nodeHandler}. */
 export type Handler = (request: web.Request) => Promise<web.Response>;
 
 const serveKinds: KindsOf<ServeOptions> = {
@@ -70,10 +70,10 @@ const settings: Settings = {
   drainMs: 0,
   lastWaitMs: 0,
   newsAfterMs: 1000,
-  // The service's default lease of a call.
+  // This is the service's default lease for a call.
   leaseMs: 30_000,
 };
-/** More than the service sends: 4 MiB, and what JSON adds. */
+/** The largest body that is accepted. The service sends at most 4 MiB, and what JSON adds to that. */
 const bodyLengthMax = 8 * 1024 * 1024;
 
 /**
@@ -92,7 +92,10 @@ export function serve(options: ServeOptions): Handler {
   const verify = unsigned ? undefined : verifier(secrets);
 
   let isDeclared = client === undefined;
-  /** Within a call, because nothing outlives that on edge platforms. The next call repeats it if it fails. */
+  /**
+   * Declares the definitions within a call, because nothing outlives a call on edge platforms. If that fails, the next
+   * call repeats it.
+   */
   const declare = async (client: Client) => {
     const isStored = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).catch(() => false);
     // Code without options only asks whether an operator has stopped a limit that it has had before.
@@ -123,16 +126,16 @@ export function serve(options: ServeOptions): Handler {
   };
 }
 
-/** Sends the new state as the answer. */
+/** Executes the run without endpoints, and sends its new state as the response. */
 async function respond(state: StateOut, runtime: Runtime, space: Namespace): Promise<Response> {
   const call = new Callback(state);
   const driver = new Driver({ ...settings, newsAfterMs: Infinity }, runtime, call.service, undefined);
   driver.step({ kind: "called", state });
   const left = await driver.stopped;
   if (left === undefined) return Response.json(space.global(call.answer()));
-  // A 410 makes the service pause the process. After any other status it calls again.
+  // A 410 makes the service pause the run. After any other status it calls again.
   const status = isLasting(left.error) ? 410 : isSlctError(left.error, "unknown_process") ? 503 : 500;
-  // The service stores the text as it is.
+  // The service stores this text without a codec, so a worker with a codec removes the lines of code from it.
   const { message } = left.error as Error;
   return new Response(runtime.codecs.length > 0 ? withoutPlaces(message) : message, { status });
 }
@@ -145,10 +148,10 @@ function within(ms: number, clock: Clock, work: Promise<void>): Promise<boolean>
   });
 }
 
-/** For a call that has not come as far as its process. */
+/** The response to a call that has failed before its run began. */
 function refusal(error: unknown, { reports }: Runtime): Response {
   const status = isSlctError(error, "unauthorized") ? 401 : error instanceof SyntaxError ? 400 : 500;
-  // The message of a SyntaxError has a part of the body.
+  // The message of a SyntaxError is not passed on, because it quotes a part of the body.
   const message = status === 400 ? "not a state" : (error as Error).message;
   reports.refused("a call is refused", message);
   return new Response(message, { status });

@@ -1,5 +1,6 @@
 /**
- * Before the code of a run begins: computes what its definition needs, and stores what runs/rules/take-limits.ts decides.
+ * Admits a run before its code begins: computes what it needs of its limits, and stores what runs/rules/take-limits.ts
+ * decides.
  */
 import { admit, wakeOf, type Admitted, type Arrival } from "../../runs/rules/take-limits.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
@@ -77,7 +78,7 @@ async function definedFor(stored: StoredData, lease: LeaseHandle, runtime: Runti
   const own = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
   const input = task ? task.input : data.input;
   const needs = overruling ? (needsOf(overruling, input, own) ?? withStopped(own, overruling, input)) : own;
-  // The timeout of the earlier version stays until the put-back replaces it.
+  // The timeout of the earlier version stays until the final commit replaces it.
   const timed = isMovedUnstarted(stored, runtime) && { defaults: withTimeoutOfDefinition(accepted, true).defaults };
   return { data: { ...accepted, ...timed }, needs, options: definition && optionsOf(definition) };
 }

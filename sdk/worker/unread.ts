@@ -15,13 +15,13 @@ import type { Reports } from "./reports.js";
  */
 const looksMax = 20;
 const periodMs = 10_000;
-/** Those runs do not keep their slot for it. */
+/** A sampled look happens after this delay, so that the run does not keep its slot for it. */
 const laterMs = 100;
 const responseMsMax = 2000;
 
 export interface Ended {
   readonly subject: Subject;
-  /** Its code has asked for a signal. */
+  /** The code of the run has asked for a signal. */
   readonly hasInbox: boolean;
   /** Values that had left their channels, and that the code did not get. */
   readonly received: readonly ResultOut[];
@@ -41,7 +41,10 @@ export class Unread {
     this.#reports = reports;
   }
 
-  /** To be called when the end is stored: from then on `tell` is refused. Never rejects. */
+  /**
+   * Warns of the unread signals of a run. Call it when the end is stored, because from then on `tell` is refused. It
+   * never rejects.
+   */
   async report(ended: Ended, client: Client | undefined): Promise<void> {
     const { process: workflow } = ended.subject;
     if (ended.hasInbox) this.#signalled.add(workflow);

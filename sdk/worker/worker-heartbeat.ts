@@ -1,8 +1,9 @@
 /**
- * Tells the service every second that a worker is alive, so that others get its processes soon when it is not.
+ * Tells the service every second that a worker is alive, so that other workers get its runs soon when it is not.
  *
- * One thread does so for all workers of the program. It goes on while a step blocks the event loop, and stops when the program
- * crashes or freezes. Where no thread can run, there is no pulse, and leases last for their whole time.
+ * One heartbeat thread does so for all workers of the program. It continues while a step blocks the event loop, and
+ * stops when the program crashes or freezes. A runtime without worker threads sends no heartbeats, and leases then last
+ * for their whole time.
  */
 import type { Client } from "../client.js";
 import { systemClock } from "../client/clock.js";
@@ -24,11 +25,11 @@ interface Thread {
 const beginMsMax = 1000;
 const source = `(${workerHeartbeatThread.toString()})()`;
 
-/** The workers that have a pulse, each with the function that resolves its `begun`. */
+/** The workers that send heartbeats, each with the function that resolves its `begun`. */
 const beating = new Map<string, () => void>();
 let thread: Thread | undefined;
 
-/** @param warn is told if the thread fails */
+/** @param warn is called if the heartbeat thread fails */
 export function startWorkerHeartbeat(
   client: Client,
   worker: string,
@@ -63,7 +64,7 @@ function startThread(warn: (message: string) => void): Thread | undefined {
     warn(`this worker has no pulse: after a crash its runs wait for the end of their lease (${String(error)})`);
   try {
     const threads = process?.getBuiltinModule?.("worker_threads");
-    // Loaders and tracers of the program are not needed there.
+    // The heartbeat thread does not need the loaders and tracers of the program.
     const env = { ...process?.env, NODE_OPTIONS: "" };
     const started = threads && new threads.Worker(source, { eval: true, execArgv: [], env });
     started?.on("error", onError).on("message", (worker: string) => beating.get(worker)?.());
@@ -74,15 +75,19 @@ function startThread(warn: (message: string) => void): Thread | undefined {
   }
 }
 
-/** Begins the pulse of a worker; without a target, ends it. The thread sends `worker` back when a node has answered. */
+/**
+ * Begins the heartbeats of a worker, or ends them if it has no target. The heartbeat thread sends `worker` back when a
+ * node has responded.
+ */
 interface WorkerHeartbeatOrder {
   readonly worker: string;
   readonly target?: Target;
 }
 
 /**
- * The program of the thread. It runs from its own source text, so that it needs no file after bundling. It must therefore use
- * nothing else of this module, and have no named functions: bundlers that keep names add a helper to those.
+ * The program of the heartbeat thread. It runs from its own source text, so that it needs no file after bundling. It
+ * must therefore use nothing else of this module, and have no named functions: bundlers that keep names add a helper to
+ * those.
  */
 function workerHeartbeatThread(): void {
   const everyMs = 1000;
@@ -98,7 +103,10 @@ function workerHeartbeatThread(): void {
     const { endpoints, headers } = target;
     let at = -1;
     let isFirst = true;
-    /** The node that answered last. Each pulse clears it, so a node that is silent or refuses does not get the next one. */
+    /**
+     * The node that responded last. Each heartbeat clears it, so a node that is silent or refuses does not get the next
+     * one.
+     */
     let responding: number | undefined;
     const workerHeartbeat = {
       send(triesLeft: number): void {

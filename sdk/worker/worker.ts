@@ -1,5 +1,5 @@
 /**
- * A worker: a session that polls, with its driver, its name and its pulse.
+ * A worker: a session that polls, with its driver, its name and its heartbeats.
  */
 import { assemble, type Identity } from "./assemble.js";
 import { clientOf, uniqueName } from "./connection.js";
@@ -50,7 +50,8 @@ export function worker(options: WorkerOptions): Worker {
     }),
   };
   runtime.reports.begin(started);
-  // The first request leaves when the caller has the worker, when the service would notice a crash, and has its limits.
+  // The first poll waits until the caller has the worker, the service would notice a crash, and the cluster has the
+  // worker's limits.
   void Promise.all([workerHeartbeat?.begun, declaring.begun]).then(() => driver.step({ kind: "start" }));
   const { process } = globalThis as { process?: { once?: (signal: string, run: () => void) => void } };
   for (const signal of options.stopOn ?? []) process?.once?.(signal, () => void started.stop());

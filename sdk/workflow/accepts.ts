@@ -1,8 +1,8 @@
 /**
  * Handlers with a schema for their input. A schema may transform, so it must be applied exactly once.
  *
- * A value from outside has the form that the schema takes, and is replaced with its output. A value from code has that output's
- * form already, as the types say, and is only checked.
+ * A value from outside has the form of the schema's input, and is replaced with the schema's output. A value from code
+ * has the form of the output already, as the types say, and is only checked.
  */
 import type { Json } from "../../protocol/responses.js";
 import { checked, type Checked, type StandardSchema } from "../values/channel.js";
@@ -39,17 +39,17 @@ export function accepts<Context, Input, Output>(
 
 /** The longest time that a worker waits for an asynchronous schema. */
 export const schemaMsMax = 20_000;
-/** Tests may replace the global ones later. */
+/** These are the real timers, because tests may replace the global ones later. */
 const setTimer = setTimeout;
 const clearTimer = clearTimeout;
 
 const theInput: Checked = { what: "the input" };
 
-/** The data of a process, or a message, before the schema has seen its input. */
+/** The data of a run, or a message, before the schema has seen its input. */
 export type RawInput = Partial<StoredInput> & { readonly raw?: Raw | undefined };
 
 /**
- * The input that is ready for the handler. Undefined if that is the stored one.
+ * Applies the schema, and gives the input that is ready for the handler. Undefined if that is the stored input.
  * @throws Failure `invalid_value`; Error after {@link schemaMsMax}; what the schema throws
  */
 export async function acceptInput(schema: StandardSchema, stored: RawInput): Promise<StoredInput | undefined> {
@@ -60,7 +60,10 @@ export async function acceptInput(schema: StandardSchema, stored: RawInput): Pro
   return isSameList(output, stored) ? undefined : output;
 }
 
-/** The messages of a chat stay in its history as long as they are the list that was read from there. */
+/**
+ * An equal list does not replace the stored one, because the messages of a chat stay in its history only as long as
+ * they are the list that was read from there.
+ */
 function isSameList(one: StoredInput, other: RawInput): boolean {
   const textOf = ({ input, dates }: RawInput) => JSON.stringify([input, dates]);
   return Array.isArray(one.input) && textOf(one) === textOf(other);
@@ -132,12 +135,13 @@ async function madeOf(schema: StandardSchema, given: unknown, about: Checked): P
   }
 }
 
-/** How many members of an object are tried in place of one that the schema misses. */
+/** How many fields of an object are tried in place of one that the schema misses. */
 const guessesMax = 32;
 
 /**
- * Whether the schema makes values like `given`, although it refuses that at `paths`. Standard Schema cannot check an output, so
- * this looks for an input: with text for each refused member, and with a neighbour for each missing one, which may be renamed.
+ * Whether `given` looks like an output of the schema, although the schema refuses it at `paths`. Standard Schema cannot
+ * check an output, so this guesses an input: a string for each refused field, and a neighbouring field for each missing
+ * one, which the schema may have renamed.
  */
 async function isOutput(schema: StandardSchema, given: unknown, paths: readonly Path[]): Promise<boolean> {
   const present = paths.filter((path) => memberAt(given, path) !== undefined);
@@ -169,7 +173,7 @@ function pathsOf({ details }: SlctError): readonly Path[] {
 
 const refused = Symbol("refused");
 
-/** Tries the schema on a value that it may not be written for, so it may also throw. */
+/** Tries the schema on a value that it may not be written for. Any error counts as a refusal. */
 async function outputOf(schema: StandardSchema, value: unknown): Promise<unknown> {
   try {
     return await checked(schema, value, theInput);
@@ -183,8 +187,8 @@ function isSame(one: unknown, other: unknown): boolean {
 }
 
 /**
- * Whether `made` has a member that `given` lacks, or one of another type. If the schema also refuses `made`, then code has given
- * the schema's input, which is of no use to the handler.
+ * Whether `made` has a field that `given` lacks, or one of another type. If the schema also refuses `made`, then the
+ * code has given an input of the schema, and the handler needs the output.
  */
 function hasOtherForm(made: unknown, given: unknown): boolean {
   if (made === undefined || made === null) return false;

@@ -3,20 +3,22 @@
  */
 import type { StepContext } from "./context.js";
 
-/** The member of a step's context that looks for new results. `import` and `require` get the same symbol. */
+/**
+ * The key in a step's context of the function that looks for new results. `import` and `require` get the same symbol.
+ */
 export const lookOfStep = Symbol.for("slct.look");
 
 type LookingStep = StepContext & { readonly [lookOfStep]: (isForced: boolean) => Promise<void> };
 
 /**
- * Afterwards the code has each cancellation that came before the last commit, and `step.signal` shows it. That needs a request
- * only if the answer to a commit has shown a change.
- * @param isForced it always makes the request, and so finds each cancellation up to now
+ * Gives the code each cancellation that came before the last commit, so that `step.signal` shows it. That needs a
+ * request only if the response to a commit has shown a change.
+ * @param isForced always make the request, and so find each cancellation up to now
  */
 export async function catchUp(step: StepContext, { isForced = false } = {}): Promise<void> {
   const { signal } = step;
   if (signal.aborted) return;
-  // A worker that has lost the run gets no answer.
+  // A worker that has lost the run gets no response, so the abort ends the wait too.
   const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
   await Promise.race([(step as LookingStep)[lookOfStep](isForced), aborted]);
 }

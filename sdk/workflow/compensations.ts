@@ -8,10 +8,13 @@ import { readable, writeThrown } from "../values/frames.js";
 import type { Instance } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";
 
-/** Failed compensations that the message of the run names. */
+/** The most failed compensations that the error message of the run names. */
 const namedMax = 20;
 
-/** Ends the run with `first`, its error. A replay depends on the number of `await`s here. */
+/**
+ * Executes the compensations, and then ends the run with its error `first`. A replay depends on the number of `await`s
+ * here.
+ */
 export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
   const { run, compensations: queue } = instance;
   const messages: string[] = [];
@@ -22,7 +25,7 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     const mark = beginSlot(run, ++slot, scope, waiting);
     if (mark) {
       const begun = one.begun ?? (async () => compensation())();
-      // Its next slot gets the error.
+      // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
       begun.then(null, () => undefined);
       await instance.wait(mark);
       queue.push({ undo: compensation, scope, begun, waiting: putOff(run, scope) });

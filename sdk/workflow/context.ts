@@ -1,5 +1,5 @@
 /**
- * The types of `p`, through which the code of a process waits and acts. A replay repeats all of it.
+ * The types of `p`, through which the code of a workflow waits and acts. A replay repeats all of it.
  *
  * Receives, sends, timers and promises are cases. They do nothing until they are awaited, or given to `p.select`
  * together with others.
@@ -18,7 +18,7 @@ import type { RunOptions } from "../values/start.js";
 import type * as web from "../values/web.js";
 import type { Log } from "./log.js";
 
-/** What can be awaited like a promise. It does nothing before. */
+/** A value that can be awaited like a promise. It does nothing until it is awaited. */
 export interface Awaitable<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {}
 
 /**
@@ -36,11 +36,13 @@ export interface Taking extends Case<Taken>, Awaitable<Place> {}
 export interface Incoming<T>
   extends Case<{ readonly ok: true; readonly value: T; readonly headers: ProcessHeaders }>, Awaitable<T> {}
 
-/** A request that the run has taken. Only the first answer counts. It is stored together with what the code does next. */
+/**
+ * A request that the run has taken. Only the first reply counts. It is stored together with what the code does next.
+ */
 export interface Asked<T, Answer> {
   readonly ok: true;
   readonly value: T;
-  /** Those of the caller. */
+  /** The headers of the caller. */
   readonly headers: ProcessHeaders;
   readonly reply: (answer: Answer) => void;
   /** The caller gets a {@link Failure} with this message. Its default code is `refused`. */
@@ -53,11 +55,14 @@ export interface Requested<T, Answer> extends Case<Asked<T, Answer>>, Awaitable<
 /** Another run, as a workflow sees it. Made by `p.run`. */
 export interface OtherRun<Output, D extends Shape> {
   readonly id: string;
-  /** Stores a signal for it. @throws SlctError `ended` */
+  /**
+   * Stores a signal for the run.
+   * @throws SlctError `ended`
+   */
   tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
   /**
-   * Sends a request, and waits for the answer.
-   * @param options `wait` is the time for the run to take the request, default 10 s. The answer may take longer
+   * Sends a request, and waits for the reply.
+   * @param options `wait` is the time for the run to take the request, default 10 s. The reply may take longer
    * @throws Failure if its code refuses, or `gone`; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
    */
   ask<K extends keyof D["requests"] & string>(
@@ -66,7 +71,10 @@ export interface OtherRun<Output, D extends Shape> {
     options?: { readonly wait?: Duration },
   ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
   result(): Awaiting<Output>;
-  /** @throws SlctError `closed` if it was cancelled before */
+  /**
+   * Cancels the run.
+   * @throws SlctError `closed` if it was cancelled before
+   */
   cancel(reason?: Json): void;
 }
 
@@ -78,26 +86,26 @@ export type Settled<T> = { readonly ok: true; readonly value: T } | { readonly o
  * stops at its next wait, and nobody gets the result.
  */
 export interface Running<T> extends Case<Settled<T>>, PromiseLike<T> {
-  /** Aborts it. For `p.select`. */
+  /** Aborts the step or branch. Only `p.select` calls this. */
   readonly "~abort": () => void;
 }
 
 /** A durable promise. `await` gives its value, or throws its {@link Failure}. */
 export interface Awaiting<T> extends Case<Settled<T>>, Awaitable<T> {
-  /** Name of the promise's channel. Closing the channel settles the promise. */
+  /** The name of the promise's channel. Closing the channel settles the promise. */
   readonly id: string;
 }
 
-/** A process that this one has started. It continues when this one ends. */
+/** A run that this run has started. It continues when this run ends. */
 export interface Child<T> {
-  /** ID of its state. */
+  /** The ID of the child. */
   readonly id: string;
   readonly result: Awaiting<T>;
-  /** To repeat the process: `p.spawn(process, input, { keys })`. */
+  /** Repeats the child with the same idempotency keys, if you pass it on: `p.spawn(workflow, input, { keys })`. */
   readonly keys: string;
 }
 
-/** Options of a process that another one starts. */
+/** The options of a child. */
 export interface SpawnOptions extends RunOptions {
   /** The key of the child. If a run with this key exists, it is not started again. Default: a new key for each call. */
   readonly id?: string;
@@ -145,7 +153,7 @@ export interface NotedStepOptions<T> extends StepOptions {
   readonly notes?: (result: T) => StepNotes;
 }
 
-/** Limits of a part of a process. */
+/** The options of `p.scope`. */
 export interface ScopeOptions {
   /**
    * The time for the scope. Then its open waits throw the Failure `timeout` and its steps are aborted. It can still
@@ -168,8 +176,8 @@ export interface MapOptions {
 /** The argument of the function of a step. */
 export interface StepContext {
   /**
-   * The same for every attempt of this step, and different for all other steps. Pass it on, so that the other side can
-   * recognize a repeated request.
+   * A key that is the same for every attempt of this step, and different for all other steps. Pass it on, so that the
+   * other side can recognize a repeated request.
    */
   readonly idempotencyKey: string;
   /** The number of this attempt, from 1. */
@@ -205,7 +213,7 @@ export interface StepContext {
   readonly log: Log;
 }
 
-/** Identity of a process. */
+/** The identity of a run. */
 export interface ProcessInfo {
   /** The ID of the run: `name/key`. */
   readonly id: string;
@@ -215,7 +223,7 @@ export interface ProcessInfo {
   readonly key: string;
   /** The version of the workflow. */
   readonly version: string;
-  /** The time of its start, in unix ms. */
+  /** The time at which the run started, in unix ms. */
   readonly startedAt: number;
   /**
    * The number of task deliveries since the last commit, including this one. A replay may give another number, so do
@@ -242,7 +250,7 @@ type WrongText<Text extends string> = Text extends unknown
         : Text
   : never;
 
-/** With this, the compiler says that an argument is missing if a workflow needs an input. */
+/** Makes the compiler report a missing argument if a workflow needs an input. */
 type MissingInput<Input> = [Input] extends [never]
   ? []
   : null extends Input
@@ -265,7 +273,7 @@ export interface LoopContext extends ProcessContext {
 }
 
 /**
- * `p`: all that the code of a process may wait for and do. The service stores the results, so that a replay repeats
+ * `p`: all that the code of a workflow may wait for and do. The service stores the results, so that a replay repeats
  * them.
  * @throws SlctError from what is awaited. `journal_mismatch` pauses the run. `not_durable` usually fails it, but pauses
  *   it for a promise that is not from `p`, and for a wrong value in `p.vars`
@@ -287,7 +295,11 @@ export interface ProcessContext {
   send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: CaseOptions): Sending;
   /** Receives the next signal with this name, even if it came long before. */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
-  /** Sends a signal to another run. It waits only if that inbox is full. @throws SlctError `ended` */
+  /**
+   * Sends a signal to another run. It waits only if that inbox is full.
+   * @throws SlctError `ended`
+   * @deprecated Use `p.run(id).tell(name, value)`.
+   */
   tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
   /**
    * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or until the
@@ -345,7 +357,9 @@ export interface ProcessContext {
 
   /**
    * Executes a function with side effects, and stores its result. The function executes at least once, and only after
-   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}.
+   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}. The
+   * result is stored as JSON, whatever its type says: an instance of a class loses its methods, and a `Map` or a
+   * `bigint` cannot be used.
    */
   step<T>(
     name: string,
@@ -363,9 +377,16 @@ export interface ProcessContext {
   run(id: string): OtherRun<Json, Untyped>;
   /** The handle of the run of `workflow` with this key. */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): OtherRun<Output, D>;
-  /** Waits for the result of the run with this ID. For a child whose ID a later run has got, it throws `gone` once. */
+  /**
+   * Waits for the result of the run with this ID. For a child whose ID a later run has got, it throws `gone` once.
+   * @deprecated Use `p.run(id).result()`.
+   */
   result<T = Json>(id: string): Awaiting<T>;
-  /** Cancels another run, even one that starts later. @throws SlctError `closed` if it was cancelled before */
+  /**
+   * Cancels another run, even one that starts later.
+   * @throws SlctError `closed` if it was cancelled before
+   * @deprecated Use `p.run(id).cancel(reason)`.
+   */
   cancel(id: string, reason?: Json): void;
 
   /** Makes a private channel with a unique name. Other runs can use it if you give them that name. */
@@ -405,7 +426,7 @@ export interface ProcessContext {
    * ```ts
    * if (p.since(2)) await p.step("screen", screen);
    * ```
-   * @param version that of the workflow, or a lower one. A higher one pauses the run
+   * @param version the version of the workflow, or a lower one. A higher one pauses the run
    */
   since(version: number | string): boolean;
 

@@ -1,5 +1,5 @@
 /**
- * Definition of a process: a name, a version, and an async function.
+ * The definition of a workflow: a name, a version, and an async function.
  */
 import type { Json } from "../../protocol/responses.js";
 import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
@@ -10,7 +10,7 @@ import type { ProcessContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
 import { definitionKinds } from "./options.js";
 
-/** The version of a process, how to take over earlier ones, and its limits. */
+/** The version of a workflow, how it takes over the runs of earlier versions, and its limits. */
 export interface DefinitionOptions<Input>
   extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
   /**
@@ -37,7 +37,7 @@ export interface DefinitionOptions<Input>
   readonly requireCodec?: boolean;
 }
 
-/** The options of {@link process} with a `migrate` that a program can call. */
+/** The options of a definition whose `migrate` is a function. */
 export interface ProcessOptions<Input> extends DefinitionOptions<Input> {
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
 }
@@ -46,54 +46,62 @@ export interface ProcessOptions<Input> extends DefinitionOptions<Input> {
 export interface MigrationValues<Input> {
   readonly version: string;
   readonly input: Input;
-  /** The carry of the outermost loop, if the process is in one. */
+  /** The state of the outermost loop, if the run is in one. */
   readonly carry?: Json;
 }
 
-/** A process that a worker can run and a client can start. Made by {@link process}. */
+/** A workflow that a worker can execute and a client can start. */
 export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Output> {
   readonly run: (p: ProcessContext, input: Input) => PromiseLike<Output>;
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
-  /** What this program lacks to run a process with this input. Another worker may have it. */
+  /** Says what this program lacks to execute a run with this input. Another worker may have it. */
   readonly lacks?: (input: Json) => string | undefined;
-  /** It was made by `workflow()`. Where that differs from `process()`, the latter keeps the behaviour of 0.3.0. */
+  /**
+   * The definition was made by `workflow()`. Without this flag, a run does not skip invalid values of plain channels,
+   * and drops bytes that are too large instead of pausing.
+   */
   readonly isWorkflow?: true;
-  /** Its code runs in another program: see src/host/worker/. */
+  /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
-  /** Its program draws the same random numbers in every epoch. */
+  /** That program draws the same random numbers in every epoch: see interpreter/epochs.ts. */
   readonly ignoresEpochs?: true;
-  /** Its code gets the reference of a larger value, and not the value. Only a host sets it. */
+  /** The code gets the reference to a value with more bytes than this, and not the value. Only a host sets it. */
   readonly readBytesMax?: number;
   /** Reads these fields of an encoded input, for its limits. Only a host sets it. */
   readonly fieldsOf?: (input: Json, fields: readonly string[]) => Promise<Json>;
   readonly requireCodec?: boolean;
-  /** Fails if the service refuses what it stores. Others are paused until somebody mends them. */
+  /**
+   * A run fails if the service refuses its commit. The runs of other workflows are paused until somebody repairs them.
+   */
   readonly mustEnd?: true;
-  /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */
+  /**
+   * This version takes over runs that are between two iterations of their loop, even if the worker also has their
+   * version.
+   */
   readonly eager?: true;
-  /** No version of it has steps, so a run can always move to this one. */
+  /** No version of the workflow has steps, so a run can always move to this one. */
   readonly hasNoSteps?: true;
-  /** It has `migrate: true`: wherever `p.since` is false, its code does what the earlier versions did. */
+  /** The definition has `migrate: true`: wherever `p.since` is false, its code does what the earlier versions did. */
   readonly keepsOlderWays?: true;
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
-  /** It has `idempotencyKeys: "id"`. */
+  /** The definition has `idempotencyKeys: "id"`. */
   readonly hasKeysOfId?: true;
   readonly signals?: Signals | undefined;
   readonly requests?: Requests | undefined;
   /** The variables that are also labels. */
   readonly labels?: readonly string[] | undefined;
   readonly limits?: LimitsOf | undefined;
-  /** Of a queue: the definition of one of its activities. */
+  /** Only a queue has this function. It gives the definition of one of the queue's activities. */
   readonly activityNamed?: (name: string) => ProcessRef<never, unknown> | undefined;
 }
 
-/** A process with its types left out. */
+/** A workflow with any types of input and result. */
 export type AnyProcess = ProcessDefinition<never, unknown>;
 
 /**
- * Defines a durable process: after a crash it continues on another worker. `run` may wait and act only through `p`.
- * Input and result are JSON; the input may have dates too.
+ * Defines a durable workflow without declared signals or requests. `run` may wait and act only through `p`. Input and
+ * result are JSON; the input may have dates too.
  * ```ts
  * const greet = process("greet", { version: 1 }, async (p, name: string) => {
  *   await p.sleep("1m");
@@ -101,6 +109,8 @@ export type AnyProcess = ProcessDefinition<never, unknown>;
  * });
  * ```
  * @throws SlctError `bad_id` unless the name is made of letters, digits, `_`, `-` and `.`
+ * @deprecated Use `workflow()`, which takes the same arguments. Declare the signals that the code receives in its
+ *   option `signals`.
  */
 export function process<Input = null, Output = void>(
   name: string,
@@ -110,7 +120,10 @@ export function process<Input = null, Output = void>(
   return define(name, options, run, definitionKinds);
 }
 
-/** @param kinds the options that cause no warning */
+/**
+ * Builds a definition.
+ * @param kinds the known options. Any other option causes a warning
+ */
 export function define<Input, Output>(
   name: string,
   options: DefinitionOptions<Input>,

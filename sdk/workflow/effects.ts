@@ -1,6 +1,6 @@
 /**
- * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
- * take effect when the process is put back.
+ * The functions of `p` that change something outside of the run: other runs, channels and promises. The changes take
+ * effect with the next commit.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import {
@@ -72,7 +72,7 @@ function begin<Input, Output>(
     ownKeys ?? childKeys?.[op]?.seed ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
   const own = values.input(input, workflow.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
-  // Wrong options throw before the journal has the start.
+  // The start is built here, so that wrong options throw before the journal has an entry for it.
   const spawn = newSpawn(workflow, "", newData(workflow, "", own), Object.assign({}, options, { headers }));
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
@@ -81,7 +81,7 @@ function begin<Input, Output>(
       ...(childKeys?.[op]?.below && { childKeys: childKeys[op].below }),
       ...(callers.length > 0 && { callers }),
       ...(key !== undefined && !workflow.task && (retried ?? run.data.mayRepeat) && { mayRepeat: true as const }),
-      // An object outlives the message that has made it.
+      // An object gets no parent, because it outlives the message that has made it.
       ...(!("eager" in workflow) && { parent: settings.id }),
       ...(scope.inLoop && { inLoop: { op, ...(key !== undefined && { isNamed: true as const }) } }),
     });
@@ -111,13 +111,13 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
   const { run } = instance;
   const { callers: waiting, retried } = run.data;
 
-  /** Ends the call `op` of a process when its time is over. */
+  /** The case that ends the call `op` when its time is over, and cancels the called run. */
   const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
     ...cases.at(Math.max(deadlineStart(run, scope), retried?.at ?? 0) + durationMs(within)),
     read: () => {
       unbind(run, id);
       const message = `${name} gave no result within ${durationText(within)}: does a worker serve it?`;
-      // A loop may run in the scope of the call by now.
+      // The close gets a scope of its own, because a loop may run in the scope of the call by now.
       unlessClosed(() => close(newScope(op, scope.branch, scope), instance, cancelChannel(id), message));
       const details = { Kind: "call", Details: null };
       return { ok: false, error: new Failure(message, { code: "timeout", details, maybeDone: true }) };
@@ -179,17 +179,20 @@ export function channels(scope: Scope, instance: Instance): Channels {
   };
 }
 
-/** The ID of the promise that operation `op` of the process `id` makes. */
+/** The ID of the promise that operation `op` of the run `id` makes. */
 export function promiseId(id: string, seed: string, op: string, epoch = 0): string {
   return promiseChannel(id, op, secret(seed, "promise", inRound(op, epoch)));
 }
 
-/** A name that only those can guess who know the seed. */
+/** A name that nobody can guess without the seed. */
 export function secret(seed: string, kind: string, op: string): string {
   return new Random(seed, `${kind} ${op}`).hex();
 }
 
-/** Ignores that a channel is closed already, or has an invalid name: then nobody waits there. */
+/**
+ * Calls `close`, and ignores that the channel is closed already or has an invalid name. In both cases nobody waits
+ * there.
+ */
 export function unlessClosed(close: () => void): void {
   try {
     close();
@@ -241,7 +244,7 @@ function settledOf<T>(id: string, { Ok, Data }: ResultOut, { values }: Instance)
   return "value" in Data ? { ok: true, value: restore(values.visible(Data as unknown as Stored)) as T } : broken(id);
 }
 
-/** Somebody has sent to the channel, or has closed it with another value. */
+/** The outcome if somebody has sent to the promise's channel, or has closed it with a value of another form. */
 function broken<T>(id: string): Settled<T> {
   return { ok: false, error: readError({ message: `${id} was not settled as a promise`, code: "bad_promise" }) };
 }

@@ -5,14 +5,18 @@
  * the listeners of the program, which may exit, do not get them. I/O that the code starts fails after the turn. So each promise
  * that a turn makes is noted, and timers are replaced during the turn.
  *
- * Other callbacks are out of reach. A socket or an emitter serves the whole program, so nothing tells whose callback it calls.
- * AsyncLocalStorage would name the one who has opened it, and makes every `await` of the program several times slower.
+ * Other callbacks are out of reach. A socket or an emitter serves the whole program, so nothing tells whose callback it
+ * calls. AsyncLocalStorage would only name the code that has opened it, and makes every `await` of the program several
+ * times slower.
  */
 import { Swap, type Callable } from "./swap.js";
 
 export interface Escapes {
   rejected(promise: object, reason: unknown): void;
-  /** The code awaits a promise after its rejection. @returns whether `rejected` has had it */
+  /**
+   * The code awaits a promise after its rejection.
+   * @returns whether `rejected` was called for that promise
+   */
   handled(promise: object): boolean;
   threw(error: unknown): void;
 }
@@ -25,10 +29,10 @@ interface Program extends Partial<Pick<typeof globalThis.process, "getBuiltinMod
 
 const program = (globalThis as { process?: Program }).process;
 
-/** Those of the turn that runs. */
+/** The handlers of the current turn. */
 let active: Escapes | undefined;
 
-/** A subclass adds its private fields to the object that this constructor is given. */
+/** This constructor returns its argument, so a subclass adds its private fields to an object that exists already. */
 class Given {
   constructor(object: object) {
     return object;
@@ -53,20 +57,21 @@ class Made extends Given {
 }
 
 let isListening = false;
-/** Other runtimes lack the hooks, or have functions that throw. */
+/** This becomes false in runtimes that lack the hooks, or whose hooks throw. */
 let hasPromiseHooks = true;
 
 const swaps = [
   new Swap(globalThis, "setTimeout", withCaughtCallback),
   new Swap(globalThis, "setInterval", withCaughtCallback),
   new Swap(globalThis, "setImmediate", withCaughtCallback),
-  // This one serves the runtimes without promise hooks.
+  // `fetch` is replaced for the runtimes without promise hooks.
   new Swap(globalThis, "fetch", withCaughtRejection),
 ];
 
 /**
+ * Gives the errors of the current turn to `escapes`.
  * @param mayStartIo false for the code of a host, which need not pay for watching timers and promises
- * @returns the function that ends it
+ * @returns the function to call at the end of the turn
  */
 export function catchEscapes(escapes: Escapes, mayStartIo: boolean): () => void {
   if (program?.emit === undefined) return () => undefined;
@@ -89,8 +94,9 @@ export function catchEscapes(escapes: Escapes, mayStartIo: boolean): () => void 
 }
 
 /**
- * The hook is on only during a turn. After its first use V8 no longer inlines `await`, which costs each one about 0.1 µs.
- * @returns the function that ends it
+ * Notes `escapes` in each new promise. The hook is on only during a turn. After its first use V8 no longer inlines
+ * `await`, which costs each one about 0.1 µs.
+ * @returns the function to call at the end of the turn
  */
 function notePromises(escapes: Escapes): (() => void) | undefined {
   if (!hasPromiseHooks) return undefined;
@@ -125,7 +131,7 @@ function withCaughtCallback(real: Callable): Callable {
   };
 }
 
-/** Code that awaits the response still gets the error. */
+/** Marks the rejection of a `fetch` as handled. Code that awaits the response still gets the error. */
 function withCaughtRejection(real: Callable): Callable {
   return function (...args) {
     const response = real.apply(this, args);

@@ -1,17 +1,17 @@
 /**
- * Detects calls in process code that a replay cannot repeat: clocks, random numbers, timers and network outside of a
+ * Detects calls in workflow code that a replay cannot repeat: clocks, random numbers, timers and network outside of a
  * step.
  *
  * During a turn, these global functions are replaced by ones that check which file calls them. Calls from libraries
- * (`node_modules`) are allowed, for example a logger that reads the clock, unless they make an ID for the process. Only
- * process code runs during a turn, see turn.ts.
+ * (`node_modules`) are allowed, for example from a logger that reads the clock, unless they make an ID for the
+ * workflow. Only workflow code executes during a turn: see turn.ts.
  */
 import { SlctError } from "../values/errors.js";
 import { isOwnFile, lineIn } from "../values/frames.js";
 import { Swap, type Callable } from "./swap.js";
 
 export interface Guard {
-  /** `warn` reports each place once. `throw` fails the process. */
+  /** `warn` reports each line of code once. `throw` fails the run. */
   readonly mode: "warn" | "throw";
   readonly report: (message: string) => void;
 }
@@ -21,7 +21,7 @@ interface Watched {
   readonly name: string;
   readonly call: string;
   readonly instead: string;
-  /** IDs are made of it, so a call also counts if a library makes it. */
+  /** Libraries make IDs with this function, so their calls count too. */
   readonly makesIds?: true;
 }
 
@@ -36,12 +36,12 @@ const watched: readonly Watched[] = [
   { owner: performance, name: "now", call: "performance.now()", instead: "p.now()" },
 ];
 
-/** The most places that are remembered and reported. */
+/** The most lines of code that are remembered and reported. */
 const placesMax = 1000;
 const places = new Set<string>();
 let active: Guard | undefined;
 const swaps = [...watched.map(functionSwap), new Swap(globalThis, "Date", watchedDate)];
-/** What a library has done in this turn, in the mode `throw`. */
+/** In the mode `throw`: the error for a call that a library has made in this turn. */
 let refusal: SlctError | undefined;
 
 watchNode();
@@ -80,7 +80,7 @@ export function startWatching(guard: Guard): void {
   for (const swap of swaps) swap.apply();
 }
 
-/** Returns the error that must stop the process, if a library has made an ID for it. */
+/** Returns the error that must stop the run, if a library has made an ID for it. */
 export function stopWatching(): SlctError | undefined {
   for (const swap of swaps) swap.undo();
   active = undefined;
@@ -116,7 +116,7 @@ function watchedDate(real: Callable): Callable {
   });
 }
 
-/** Runs code whose result the process does not get, such as a logger. It may read the clock. */
+/** Executes code whose result the workflow does not get, such as a logger. That code may read the clock. */
 export function unwatched(run: () => void): void {
   const guard = active;
   active = undefined;
@@ -145,7 +145,8 @@ function reportCall(call: string, instead: string, makesIds = false): void {
   if (guard.mode === "throw") {
     const error = new SlctError("not_durable", message);
     if (isDirect) throw error;
-    // An error inside of a library could leave its pool of random bytes empty, also for the rest of the program.
+    // The error is thrown only after the turn. Inside a library it could leave the pool of random bytes empty, even for
+    // the rest of the program.
     refusal ??= error;
     return;
   }
@@ -154,9 +155,9 @@ function reportCall(call: string, instead: string, makesIds = false): void {
   guard.report(message);
 }
 
-/** The other copy can be of an earlier release, which has this file in another folder. */
+/** Matches the frames of this file in any copy of the SDK, also in a copy that has the folder under its old name. */
 const guardFrame = /sdk[\\/](workflow|process)[\\/]guard\.\w+:/;
-/** Some of these use only `Math.random` or the clock. */
+/** Matches libraries that make IDs. Some of them use only `Math.random` or the clock. */
 const idLibrary = /node_modules[\\/](@[^\\/]+[\\/])?[^\\/]*(uuid|ulid|cuid|ksuid|nanoid|shortid|uniqid)/;
 
 /** The frame of the user's code that called a library. Undefined if the SDK called it. */
@@ -178,7 +179,7 @@ export function withOrigin<T>(made: Site, run: () => T): T {
   }
 }
 
-/** Leads to the code that asks for an operation. */
+/** The stack of the code that asks for an operation. */
 export function callSite(): Site {
   return origin ?? new Error();
 }
@@ -187,12 +188,18 @@ export function callSite(): Site {
 export type Site = { readonly stack?: string | undefined; readonly place?: string | undefined };
 type StepSite = Site & { readonly source: string };
 
-/** By workflow and label. Only the text of a stack is kept, because an error holds on to its run. */
+/**
+ * The sites of steps, by workflow and label. Only the text of a stack is kept, because an error would keep its run in
+ * memory.
+ */
 const stepSites = new WeakMap<object, Map<string, StepSite>>();
-/** For each workflow. The names of its steps may have IDs. */
+/** The most sites for each workflow. The names of steps may contain IDs, so their number has no other limit. */
 const stepSitesMax = 100;
 
-/** As {@link callSite}, which is the most expensive part of a step. Steps with the same name and code get the site of the first. */
+/**
+ * Like {@link callSite}, but cached, because a stack is the most expensive part of a step. Steps with the same name and
+ * code get the site of the first one.
+ */
 export function stepSite(workflow: object, label: string, code: unknown): Site {
   if (origin) return origin;
   const sites = stepSites.get(workflow) ?? new Map<string, StepSite>();

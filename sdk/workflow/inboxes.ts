@@ -1,5 +1,5 @@
 /**
- * The functions of `p` for messages between processes. values/topics.ts has their format.
+ * The functions of `p` for signals between runs. values/topics.ts has their format.
  */
 import { noteInbox, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";

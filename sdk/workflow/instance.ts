@@ -50,14 +50,17 @@ import { never, valueOf, type StepCode } from "./step.js";
 import { Turns } from "./turn.js";
 import { Values } from "./values.js";
 
-/** `p` as it is made. The SDK's own processes need more than users do. */
+/** The whole `p`. The SDK's own workflows need more of it than the public type shows. */
 export interface OwnContext extends LoopContext {
   readonly instance: Instance;
   readonly request: (name: string) => Requested<unknown, unknown>;
   /** The `p` of another scope of this run. */
   readonly contextOf: (scope: Scope) => OwnContext;
   readonly recorded: () => Recorded;
-  /** An object must answer a message whose handler is still in a loop. */
+  /**
+   * Lets the code ask for operations although a loop still runs in its scope. An object needs that to answer a message
+   * whose handler is still in a loop.
+   */
   readonly leaveLoop: () => void;
   /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
   readonly accept: (schema: StandardSchema, message: RawInput) => Promise<Partial<StoredInput>>;
@@ -78,11 +81,11 @@ export interface Recorded {
 
 /** Code in another program, which must be told what the promises of `p` cannot say. */
 export interface RemoteCode {
-  /** False: the worker must not keep it while its run waits. */
+  /** False if the worker must not keep the code in memory while its run waits. */
   readonly mayStay: boolean;
   /** The run is cancelled or has timed out. The code interrupts its operations by itself. */
   cancelled(error: Error): void;
-  /** Whether it has this attempt already, from an earlier host. */
+  /** Whether the other program has this attempt already, from an earlier host. */
   hasBegun(attempt: Pick<StepContext, "idempotencyKey" | "attempt">): boolean;
   /** The service has stored a commit. */
   stored(): void;
@@ -101,7 +104,7 @@ const unusedMax = 100;
 export interface Compensation {
   readonly undo: () => PromiseLike<unknown>;
   readonly scope: Scope;
-  /** A retry has put it off: it has begun, and waits for these operations. */
+  /** These two are set if a retry has postponed the compensation: it has begun, and waits for these operations. */
   readonly begun?: PromiseLike<unknown>;
   readonly waiting?: readonly Open[];
 }
@@ -125,7 +128,10 @@ export class Instance {
   readonly values: Values;
   /** What `p.defer` has registered. */
   readonly compensations: Compensation[] = [];
-  /** Errors of schemas that the code has got for a value of a channel, with the select and the progress of the run then. */
+  /**
+   * The errors of schemas that the code has got for received values, each with its select and the progress of the run
+   * at that time.
+   */
   readonly schemaErrors = new WeakMap<object, { readonly op: string; readonly progress: string }>();
   /** Labels of the steps that the code has asked for in this turn. */
   readonly newSteps: string[] = [];
@@ -134,22 +140,25 @@ export class Instance {
   /** See {@link Settings.isTraced}. */
   readonly trace: { readonly op: string; readonly is: string; readonly place: string }[] = [];
   /**
-   * Gets what would end the run: a refusal by the service, and the errors that nobody awaits of threads that start from now
-   * on. An object fails only its message.
+   * Gets the errors that would end the run: a refusal by the service, and the unawaited errors of branches that start
+   * from now on. An object sets it, to fail only its current message.
    */
   onError: ((error: unknown) => void) | undefined;
-  /** IDs of the objects that wait for what this one does now, and its own. Only objects set it. */
+  /** The IDs of the objects that wait for the current message, and the ID of this object. Only objects set it. */
   callers: readonly string[] | undefined;
-  /** Of an object: see message-keys.ts. */
+  /** The source of an object's idempotency keys for its current message: see message-keys.ts. */
   messageSeed: string | undefined;
-  /** For each select that has taken a request without an answer so far: the function that tells its caller so. */
+  /**
+   * For each select that has taken a request without a reply so far: the function that tells the caller that none
+   * comes.
+   */
   readonly unanswered = new Map<string, (hasThrown: boolean) => void>();
   remote: RemoteCode | undefined;
   /** The code has asked for a signal. */
   hasInbox = false;
-  /** How many workers have taken the run since it was last put back. */
+  /** How often the run was delivered since its last final commit. */
   attempt = 1;
-  /** Weak, so that these go when the interpreter drops a record. */
+  /** These maps are weak, so that an entry disappears when the interpreter drops its record. */
   readonly #waiters = new WeakMap<Open, Waiter>();
   readonly #controllers = new WeakMap<Cancellation, AbortController>();
   #branchErrors: BranchError[] = [];
@@ -163,7 +172,10 @@ export class Instance {
 
   // ---- operations
 
-  /** @throws SlctError `not_durable`, `journal_mismatch` */
+  /**
+   * Names the next operation of the scope, and checks it against the journal.
+   * @throws SlctError `not_durable`, `journal_mismatch`
+   */
   name(
     scope: Scope,
     operation: Operation,
@@ -218,9 +230,10 @@ export class Instance {
   }
 
   /**
-   * @param notes for its entry in the journal, which is checked for the same `given`
-   * @throws SlctError if the service refuses the effect. That shows when the run is put back; then the code runs again up
-   * to here
+   * Asks for an effect, which the next commit performs.
+   * @param notes the notes for its entry. A replay checks that `given` is the same
+   * @throws SlctError if the service refuses the effect. That shows only at the commit, and then the code executes
+   *   again up to here
    */
   effect(
     scope: Scope,
@@ -234,7 +247,7 @@ export class Instance {
     return Object.assign({}, effect, { op: entry.op });
   }
 
-  /** A child is not cancelled when the code around its start ends. */
+  /** Lets a child continue when the code around its start ends. */
   release(id: string): void {
     unbind(this.run, id);
   }
@@ -248,7 +261,7 @@ export class Instance {
     return this.#waiters.get(open)?.code as StepCode;
   }
 
-  /** Must be called in a turn. */
+  /** Gives the code the answer to an operation. It must be called in a turn. */
   answer(answer: Answer): void {
     const waiter = this.#waiters.get(answer.open);
     if ("error" in answer) return waiter?.reject(answer.error);
@@ -274,7 +287,7 @@ export class Instance {
 
   // ---- cancellations and threads
 
-  /** Made when the code first asks for it. */
+  /** The signal of a cancellation. It is made only when the code first asks for it. */
   signalOf(cancellation: Cancellation): web.AbortSignal {
     const known = this.#controllers.get(cancellation);
     if (known) return known.signal;
@@ -298,8 +311,8 @@ export class Instance {
   }
 
   /**
-   * Starts a thread. Its error goes to the code that awaits it. If nobody does, it ends the run, unless a cancellation has
-   * ended the thread.
+   * Starts a branch. Its error goes to the code that awaits it. If nothing awaits it, the error ends the run, unless a
+   * cancellation has ended the branch.
    */
   go<T>(run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
     let isAwaited = false;
@@ -321,7 +334,7 @@ export class Instance {
     return this.#branchErrors.splice(0).find(({ isAwaited }) => !isAwaited());
   }
 
-  /** Called at the end of a turn. A send that is still unused most likely lacks an `await`. */
+  /** Writes the warnings of a turn, at its end. A send that is still unused most likely lacks an `await`. */
   warnOfUnused(): void {
     const { id, warn } = this.settings;
     const isDone = "value" in (outcomeOf(this.run) ?? {});
@@ -345,17 +358,17 @@ export class Instance {
     Object.assign(this.run.headers, headers);
   }
 
-  /** For the SDK's own workflow code, where it does what workers up to 0.4 cannot replay. */
+  /** The SDK's own workflows call this before they do something that older workers cannot replay. */
   excludeOlderWorkers(): void {
     excludeOlderWorkers(this.run);
   }
 
-  /** For code that undoes its work in its own way, and so cannot be retried. */
+  /** Code that compensates by itself calls this, because a retry cannot know what it has reverted. */
   forbidRetry(): void {
     step(this.run, { kind: "noRetry" });
   }
 
-  /** For such code, if it has failed to undo something. */
+  /** Code that compensates by itself calls this if a compensation has failed. */
   owe(error: WrittenError): void {
     step(this.run, { kind: "owed", error });
   }
@@ -366,7 +379,10 @@ function refusal(error: WrittenError): Error {
   return new SlctError(error.code === "exists" || error.code === "not_durable" ? error.code : "closed", error.message);
 }
 
-/** `p` with other members. Its getters stay: their values change, and to read `signal` counts as being told. */
+/**
+ * A copy of `p` with further members. Its getters stay getters, because their values change, and because reading
+ * `signal` counts as being told of a cancellation.
+ */
 export function extended<P extends object, Own extends object>(p: P, own: Own): P & Own {
   return Object.defineProperties({} as P & Own, {
     ...Object.getOwnPropertyDescriptors(p),

@@ -7,19 +7,19 @@ import type { ProcessContext, StepContext } from "./context.js";
 
 /** What all hooks of a worker get. */
 export interface Intercepted {
-  /** ID of the process. */
+  /** The ID of the run. */
   readonly id: string;
-  /** Name of the process, handler, step, activity or inbox. */
+  /** The name of the workflow, handler, step, activity or inbox. */
   readonly name: string;
-  /** Undefined for a step. */
+  /** The input of the call. It is undefined for a step. */
   readonly input: unknown;
   readonly headers: ProcessHeaders;
 }
 
-/** A run of the code of a process, or of a handler of an object. Changes of its `headers` are stored. */
+/** An execution of the code of a workflow, or of a handler of an object. Changes to its `headers` are stored. */
 export interface ProcessCall extends Intercepted {
   readonly p: ProcessContext;
-  /** The code has begun before, and now runs again to restore the process. */
+  /** The code has begun before, and now executes again to restore the run. */
   readonly isReplay: boolean;
 }
 
@@ -28,10 +28,13 @@ export interface StepCall extends Intercepted, Omit<StepContext, "headers"> {}
 
 /** For `worker({ interceptors })` and `createClient({ interceptors })`. The first one of the list is the outermost. */
 export interface Interceptor extends ClientInterceptor {
-  /** It is process code: it runs at every replay, and may await only `next` and what `p` gives. */
+  /**
+   * Wraps the code of a workflow. The hook is workflow code itself: it executes in every replay, and may await only
+   * `next` and what `p` gives.
+   */
   readonly process?: Hook<ProcessCall>;
   readonly step?: Hook<StepCall>;
   readonly activity?: Hook<StepCall>;
-  /** A process takes a message from an inbox. `headers` are those of the sender. A replay does not call it. */
+  /** Called when a run takes a message from an inbox, but not in a replay. `headers` are those of the sender. */
   readonly message?: (message: Intercepted, p: Pick<ProcessContext, "headers">) => void;
 }

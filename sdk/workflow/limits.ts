@@ -1,5 +1,6 @@
 /**
- * Limits of processes and activities that hold across all workers, as definitions declare them. The engine enforces them.
+ * The limits of workflows and activities that hold across all workers, as definitions declare them. The engine enforces
+ * them.
  */
 import type { Json } from "../../protocol/responses.js";
 import { keyText, mistakeIn, namedLimits, needOf, partIn } from "../../protocol/definitions.js";
@@ -68,7 +69,7 @@ export interface Declared extends LimitName {
   readonly defined: DefinedLimit;
 }
 
-/** So many runs at once, or so many starts in `periodMs`. */
+/** A limit allows `count` runs at once, or `count` starts in `periodMs`. */
 export interface Rule {
   readonly count: number;
   readonly periodMs?: number;
@@ -77,7 +78,7 @@ export interface Rule {
 /** What a run needs of a limit. */
 export interface Demand extends Rule {
   readonly limit: Declared;
-  /** The ID of its gate in release 0.3.0, and the key in that ID. */
+  /** The ID under which this limit is stored as a gate, and the key in that ID. */
   readonly gate: string;
   readonly key: string;
   readonly weight: number;
@@ -86,12 +87,15 @@ export interface Demand extends Rule {
 
 /** The limits of a definition. */
 export interface LimitsOf {
-  /** A demand carries a warning if its key or weight is senseless. */
+  /** Computes what a run with this input needs. A demand carries a warning if its key or weight makes no sense. */
   (input: Json): readonly Demand[];
   readonly declared?: readonly Declared[];
 }
 
-/** A host adds the values that the fields have if an input lacks them. Its program applies such defaults only later. */
+/**
+ * The values that the fields have if an input lacks them. A host gives them, because its program applies such defaults
+ * only later.
+ */
 export interface Defaults {
   readonly keyDefault?: Json;
   readonly weightDefault?: Json;
@@ -99,7 +103,10 @@ export interface Defaults {
 
 type Options = Keyed<never, number | string> & Defaults;
 
-/** Undefined without limits. @throws RangeError for what is no limit */
+/**
+ * Checks the limits in the options of a definition. Undefined if it has none.
+ * @throws RangeError for an invalid limit
+ */
 export function limitsOf(owner: string, limits: Limits<never>, isTask = false): LimitsOf | undefined {
   const given = limitKinds.flatMap((kind) => optionsIn(limits[kind]).map((options) => ({ kind, options })));
   if (given.length === 0) return undefined;
@@ -193,12 +200,15 @@ export function deadlockWarning(
   return undefined;
 }
 
-/** A limit of Infinity is none. */
+/** Whether any limit applies. A limit of Infinity does not count. */
 export function isLimited(limits: LimitsOf | undefined): boolean {
   return limits?.declared?.some(({ bound }) => bound.count !== null) ?? false;
 }
 
-/** What a key is, if it does not tell inputs apart. It is still used, because workers of earlier releases use it. */
+/**
+ * Describes a key that cannot tell inputs apart, for a warning. The key is still used, because all workers must compute
+ * the same one.
+ */
 function senseless(key: string | undefined): string | undefined {
   if (key === "") return "an empty text";
   if (key?.includes("[object ")) return key.includes("[object Promise]") ? "a promise" : "an object";

@@ -1,14 +1,14 @@
 /**
- * The log of user code. It needs no answer from the service, so a line can be added or removed while processes run.
+ * The log of user code. It stores nothing, so you can add or remove a line while runs are open.
  */
 
-/** From the least important one to the most important one. */
+/** The levels, from the least important one to the most important one. */
 export const levels = ["debug", "info", "warn", "error"] as const;
 export type Level = (typeof levels)[number];
 
 /** Writes lines to the `logger` of the worker. Nothing has to be awaited. */
 export interface Log {
-  /** @param fields more about the line, such as `{ receipt }`; the worker adds the process */
+  /** @param fields more about the line, such as `{ receipt }`. The worker adds the ID of the run */
   debug(text: string, fields?: object): void;
   info(text: string, fields?: object): void;
   warn(text: string, fields?: object): void;
@@ -22,24 +22,24 @@ function logOf(write: Write): Log {
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
-/** The most lines that are remembered between two put-backs. */
+/** The most lines that are remembered between two commits. */
 const writtenMax = 1000;
 
-/** Leaves out the lines that the code of a process has written before, in an earlier run. */
+/** The log of one run. It leaves out the lines that the code has written before, in an earlier execution. */
 export class RunLog {
   readonly lines: Log = logOf((...line) => this.#put(...line));
   readonly #write: Write;
   #isReplaying = false;
-  /** Lines since the last put-back. */
+  /** The lines since the last commit. */
   #written: string[] = [];
-  /** Of these, the ones that the code writes again after the service refused the put-back. */
+  /** The lines that the code is expected to write again, because the service has refused the commit. */
   #repeated: string[] = [];
 
   constructor(write: Write) {
     this.#write = write;
   }
 
-  /** Runs the code up to where it was at the last put-back, without any line. */
+  /** Executes the code up to its last commit, and writes no line meanwhile. */
   async replay<T>(run: () => Promise<T>): Promise<T> {
     this.#isReplaying = true;
     this.#repeated = this.#written;
@@ -51,7 +51,7 @@ export class RunLog {
     }
   }
 
-  /** To be called when the service has stored the process. */
+  /** Call this when the service has stored a commit. */
   stored(): void {
     this.#written = [];
     this.#repeated = [];

@@ -6,7 +6,10 @@ import type { Running } from "./context.js";
 /** The steps, branches and maps that a select has stopped, each with its error. */
 const losers = new WeakMap<object, () => Error>();
 
-/** To be called when it is stopped. Code that waits for it already is left as it is. */
+/**
+ * Makes each later `await` of the loser throw. Call it when the loser is stopped. Code that awaits it already is not
+ * affected.
+ */
 export function refuseLoser(loser: Running<unknown>): void {
   const what = loser.label.startsWith("step ") ? `The ${loser.label}` : `p.${loser.label}`;
   const advice =
@@ -16,7 +19,7 @@ export function refuseLoser(loser: Running<unknown>): void {
   const errorOf = () => new Error(`${what} has lost a select, which has stopped it. ${advice}`);
   losers.set(loser, errorOf);
   const then: PromiseLike<unknown>["then"] = (onValue, onError) => Promise.reject(errorOf()).then(onValue, onError);
-  // `await` calls the `then` of a promise only if that has another constructor.
+  // `await` ignores the `then` of a native promise, unless that promise has another constructor.
   Object.assign(loser, { then, constructor: Object });
 }
 

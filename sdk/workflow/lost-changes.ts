@@ -1,5 +1,5 @@
 /**
- * Finds in source code the variables of a process that a loop or step changes. A replay runs neither finished
+ * Finds in source code the variables of a workflow that a loop or a step changes. A replay executes neither finished
  * iterations nor finished steps, so such a variable has another value after a crash.
  */
 import type { Reference, Scope, ScopeManager, Variable } from "eslint-scope";
@@ -66,7 +66,7 @@ export function partOf(scope: Scope): Part | undefined {
   return partMethods.test(method) && p?.defs[0]?.type === "Parameter" ? { scope, method, owner: p.scope } : undefined;
 }
 
-/** The outermost function that gets a `p`. Variables outside of it do not belong to a process. */
+/** The outermost function that gets a `p`. Variables outside of it do not belong to a workflow. */
 function processOf({ owner }: Part): Scope {
   const outer = partOf(owner);
   return outer ? processOf(outer) : owner;
@@ -90,7 +90,7 @@ function isLazy(node: Node | undefined): boolean {
   return node?.type === "AssignmentExpression" && node.operator === "??=";
 }
 
-/** Only data that the process has made counts. `redis.set(…)` and `p.vars.n++` lose nothing. */
+/** Only data that the workflow has made counts. `redis.set(…)` and `p.vars.n++` lose nothing. */
 function kindOf({ defs: [definition] }: Variable): "literal" | "collection" | undefined {
   const node = definition?.node as Node | undefined;
   const made = node?.type === "VariableDeclarator" && node.id.type === "Identifier" ? bare(node.init) : undefined;
@@ -98,7 +98,10 @@ function kindOf({ defs: [definition] }: Variable): "literal" | "collection" | un
   return made?.type === "NewExpression" && /^(Map|Set)$/.test(nameOf(made.callee)) ? "collection" : undefined;
 }
 
-/** Without TypeScript's `as` and `satisfies`, and without the counter of a coverage tool: `(count++, [])`. */
+/**
+ * The expression without TypeScript's `as` and `satisfies`, and without the counter of a coverage tool: `(count++,
+ * [])`.
+ */
 function bare(node: Expression | null | undefined): Expression | undefined {
   if (node?.type === "SequenceExpression") return bare(node.expressions.at(-1));
   return node?.type.startsWith("TS") && "expression" in node

@@ -99,7 +99,7 @@ function branching(scope: Scope, instance: Instance) {
     const isLate = part.reason !== undefined;
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
     const branch = instance.go(() => code(makeContext(own, instance), own), isCancelled);
-    // An error of a cancelled thread tells the one that awaits it.
+    // The error of a cancelled branch also tells the awaiting branch of the cancellation.
     const then: typeof branch.then = (onValue, onError) =>
       branch.then(
         onValue,
@@ -183,7 +183,10 @@ function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
   };
 }
 
-/** The name of a step may have a number or an ID, so `what` does not count for whether a warning is new. */
+/**
+ * Warns of wrong options. The name of a step may contain a number or an ID, so `what` is not part of the key that
+ * suppresses repeated warnings.
+ */
 function check({ settings }: Instance, what: string, options: unknown, kinds: Kinds): void {
   const { name } = settings.workflow;
   for (const { text } of slipsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
@@ -205,7 +208,8 @@ function since(scope: Scope, { run, turns, settings }: Instance, version: string
   const { name, version: own } = settings.workflow;
   const label = `p.since(${version})`;
   turns.admit(label);
-  // Runs would take the new way now, and be sent the old way when they move to that version.
+  // With a version above its own, runs would take the new branch now, and the old branch when they move to that
+  // version.
   if (!hasChangesOf(own, version)) {
     const advice = `it takes the version of its workflow or a lower one. Give ${name} the version ${version}`;
     throw turns.break(new SlctError("not_durable", `${label} is in version ${own} of ${name}, but ${advice}`));

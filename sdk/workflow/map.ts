@@ -20,9 +20,9 @@ import type { Instance } from "./instance.js";
 import { causedBy, causesOf, isOutcome } from "./thrown.js";
 
 export const defaultConcurrency = 10;
-/** Each running item may need one of the selects of its state. */
+/** Each running item may need a select, and a state has about this many. */
 const concurrencyMax = 1000;
-/** A worker that takes the run over reads the entries of all items. */
+/** A worker that takes the run over reads the entries of all items, so their number has a limit. */
 const itemsMax = 1_000_000;
 
 export interface Mapping<R> {
@@ -32,7 +32,10 @@ export interface Mapping<R> {
   readonly runItem: (index: number, scope: Scope) => PromiseLike<R>;
 }
 
-/** @throws RangeError */
+/**
+ * Reads the items into a list.
+ * @throws RangeError for a wrong concurrency, or too many items
+ */
 export function checkedItems<T>(items: Iterable<T>, concurrency: number): T[] {
   if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
     throw new RangeError(`p.map: concurrency must be a whole number from 1 to ${concurrencyMax}, not ${concurrency}`);
@@ -43,7 +46,9 @@ export function checkedItems<T>(items: Iterable<T>, concurrency: number): T[] {
   return list;
 }
 
-/** A replay with other items would give the results of some items to others. */
+/**
+ * The journal keeps this fingerprint, because a replay with other items would give the results of some items to others.
+ */
 export function fingerprintOf(items: readonly unknown[]): string {
   const hash = items.reduce<number>((last, item) => hashOf(`${textOf(item)},`, last), 0);
   return `${items.length} items ${fingerprint("", hash)}`;
@@ -58,7 +63,7 @@ function textOf(item: unknown): string | undefined {
   }
 }
 
-/** @param scope that of the map, with a cancellation of its own */
+/** @param scope the scope of the map, which has a cancellation of its own */
 export async function runMap<R>(scope: Scope, instance: Instance, mapping: Mapping<R>): Promise<R[]> {
   const map = beginMap(instance.run, scope, mapping);
   try {
@@ -73,7 +78,10 @@ export async function runMap<R>(scope: Scope, instance: Instance, mapping: Mappi
 
 type Outcome<R> = { readonly results: R[] } | { readonly error: unknown };
 
-/** After a failure it waits for the running items, so that their results are kept and no compensation runs beside them. */
+/**
+ * Starts an item whenever the window has room. After a failure it waits for the running items, so that their results
+ * are kept and no compensation executes at the same time.
+ */
 function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (outcome: Outcome<R>) => void): void {
   const { scope, counts } = map;
   const { cancellation } = scope.branch;

@@ -6,13 +6,13 @@ import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import type { RunningData } from "../../runs/format/run.js";
 import type { Instance } from "./instance.js";
 
-/** From what the keys of an operation follow. */
+/** The values from which the idempotency keys of an operation follow. */
 export interface KeySource {
   readonly data: Pick<RunningData, "seed" | "retried" | "keyOwners">;
   readonly op: string;
 }
 
-/** It holds for the rest of this iteration of the object's loop. */
+/** Derives the keys from this message, for the rest of this iteration of the object's loop. */
 export function takeKeysOfMessage(instance: Instance, messageId: string): void {
   instance.messageSeed = longFingerprint(JSON.stringify([instance.settings.namespace, messageId]));
 }

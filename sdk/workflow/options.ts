@@ -1,5 +1,5 @@
 /**
- * The kinds of the options that definitions and the code of a process give. values/options.ts checks them.
+ * The kinds of the options that definitions and workflow code give. values/options.ts checks them.
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
 import { runKinds } from "../values/start.js";
@@ -13,10 +13,10 @@ const keep = oneOf("timeline", "result");
 const idempotencyKeys = oneOf("random", "id");
 const schema = kind("a Standard Schema", (value) => "~standard" in Object(value));
 
-/** Only a host gives it: `Defaults` in limits.ts. */
+/** Only a host gives such a default: see `Defaults` in limits.ts. */
 const fieldDefault = kind("a text or a number", (value) => typeof value !== "object");
 
-/** limits.ts throws for a number or a rate that is out of range. */
+/** This checks only the form of a limit. limits.ts throws for a number or a rate that is out of range. */
 function limitOf(limit: Kind): Kind {
   const members = {
     key: either(callable, text),
@@ -58,7 +58,7 @@ export const definitionKinds = {
   requireCodec: flag,
 };
 
-/** workflow.ts throws for a signal or a request without a schema. */
+/** Signals and requests are not checked here, because workflow.ts throws for one without a schema. */
 export const workflowKinds = {
   ...definitionKinds,
   signals: anything,

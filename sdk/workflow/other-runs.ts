@@ -55,7 +55,7 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const stored = values.message(value ?? null, `the request ${name}`);
   synchronous(validateStored(topic, stored), `ask ${name}`);
 
-  // The entry keeps the round, so that a request which a reset or a fork repeats gets an answer of its own.
+  // The entry keeps the round, so that a request which a reset or a fork repeats gets a reply of its own.
   const make = () => ({ kind: "make", make: { Chan, Buffer: 0, KeepWaiters: true, Owner: to } }) as const;
   const { seed, retried } = run.data;
   const { op, round } = instance.effect(scope, { kind: "make", chan: Chan }, make, retried && { round: retried.round });
@@ -88,7 +88,7 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const over = { ...resultOfRun(to, offer.takenAt), read: readEnd };
   const outcome = await selectIn(scope, instance, { answered, over }, { choice: "order" });
   if (outcome.tag === "over" && !(outcome.error instanceof Failure)) throw outcome.error;
-  // This answer is final, and a run that is gone never gives one. So a retry sends a new request.
+  // This reply is final, and a run that is gone never gives one. So a retry must send a new request.
   if ("error" in outcome) throw causedBy(outcome.error, op, offerOp, ...causesOf(outcome.error));
   return outcome.value;
 }
@@ -96,7 +96,7 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
 /** The case, with the time at which the other run has taken the request. */
 function withTime(sending: Case<unknown>): Case<{ readonly takenAt: number }> {
   const read = (result: ResultOut) => {
-    // It throws if the channel is closed.
+    // The case throws here if its channel is closed.
     sending.read(result);
     return { takenAt: result.At };
   };

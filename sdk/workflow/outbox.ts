@@ -1,9 +1,9 @@
 /**
- * What steps have published and the service does not have yet. It is stored under the lock of the run.
+ * The values that steps have published and the service does not have yet. They are stored under the lease of the run.
  *
- * The first two writes of an attempt to a stream have `Data`. One names the attempt, and the next opens the stream. Further ones
- * need no `Data`, because the next worker looks for the end of each open stream. A step that publishes once opens nothing, so a
- * worker of release 0.2.0 can follow it without a gap.
+ * The first two writes of an attempt to a stream have `Data`. One names the attempt, and the next opens the stream.
+ * Further writes need no `Data`, because the next worker looks for the end of each open stream. A step that publishes
+ * once opens nothing, so even a worker that does not look for that end can follow it without a gap.
  */
 import type { Outgoing } from "../interpreter/for-code.js";
 import { streamChannel } from "../../protocol/names.js";
@@ -19,13 +19,13 @@ export interface Author extends Pick<Publisher, "op" | "name"> {
 
 /** Values on their way to the service. */
 export interface Delivery extends Outgoing {
-  /** False: the stored `Data` says all that the next worker must know of them. */
+  /** False if the stored `Data` already says all that the next worker must know of these values. */
   readonly needsData: boolean;
   readonly lengths: ReadonlyMap<string, number>;
   readonly count: number;
 }
 
-/** What has become of a step. `waiting`: it will have another attempt. */
+/** Tells what has become of a step. A `waiting` step will have another attempt. */
 export type StateOfStep = (op: string) => "running" | "waiting" | "ended";
 
 export interface Publication {
@@ -41,7 +41,7 @@ interface Unsent extends Publication {
 
 const streamsMax = 100;
 const unsentMax = { values: 10_000, length: 512 * 1024 } as const;
-/** So much is worth a write at once. */
+/** With this much waiting, the values are written at once. */
 const full = { values: 1000, length: 64 * 1024 } as const;
 const nothing: Delivery = { published: new Map(), needsData: true, lengths: new Map(), count: 0 };
 
@@ -75,8 +75,8 @@ export class Outbox {
   }
 
   /**
-   * An attempt begins, so the values of earlier ones are void. Its number is higher than theirs even if nobody has counted a
-   * lost attempt, as after a resume.
+   * Begins an attempt, which supersedes the values of earlier attempts. Its number is higher than theirs even if nobody
+   * has counted a lost attempt, as after a resume.
    */
   begin({ op, name, attempt }: Author): Author {
     const { steps, voids } = this.#publishing;
@@ -91,7 +91,11 @@ export class Outbox {
     return this.size > 0 && (this.size >= unsentMax.values || this.#length + length > unsentMax.length);
   }
 
-  /** @param length of the value as JSON. @returns resolves when it is stored. @throws SlctError `too_large` */
+  /**
+   * Adds a value for the next write.
+   * @returns a promise that resolves when the value is stored
+   * @throws SlctError `too_large`
+   */
   add(value: Publication): Promise<void> {
     const { stream, length } = value;
     if (length > unsentMax.length)
@@ -126,7 +130,7 @@ export class Outbox {
     this.#names.add(stream);
   }
 
-  /** Changes nothing: {@link stored} does. */
+  /** The values for the next write. The outbox keeps them until {@link stored} is called. */
   outgoing(id: string, stateOf: StateOfStep): Delivery {
     if (this.#names.size === 0) return nothing;
     const steps = new Map(Object.entries(this.#publishing.steps ?? {}));
@@ -155,14 +159,14 @@ export class Outbox {
     return { published, ...data, lastAttempt: this.#lastAttempt, needsData, lengths, count: this.size };
   }
 
-  /** To be called when the service has stored them. */
+  /** Call this when the service has stored the values of {@link outgoing}. */
   stored({ lengths, count, publishing = {} }: Delivery, how: { readonly withData: boolean }): void {
     this.#lengths = lengths;
     if (how.withData) [this.#publishing, this.#open] = [publishing, new Set(Object.keys(publishing.open ?? {}))];
     this.release(count);
   }
 
-  /** Lets the steps go on that wait for the first values. */
+  /** Removes the first `count` values, and lets the steps continue that wait for them. */
   release(count = this.size): void {
     for (const { length, resolve } of this.#unsent.splice(0, count)) {
       this.#length -= length;
@@ -173,7 +177,7 @@ export class Outbox {
 
 function itemOf({ value, dates }: Stored, author: Author, isNew: boolean, ops: readonly string[] = []): Batch[number] {
   const { op, name, attempt } = author;
-  // Its attempt says so for its own step.
+  // The number of the attempt already supersedes the earlier values of its own step.
   const voids = ops.filter((one) => one !== op);
   if (isNew || voids.length > 0) return [value, attempt, dates ?? [], { op, name, ...(voids.length > 0 && { voids }) }];
   return dates ? [value, attempt, dates] : [value, attempt];

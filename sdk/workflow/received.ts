@@ -1,10 +1,11 @@
 /**
- * Applies the schema of a channel to the value that a select has received. In each function `scope` is that of the select's
- * operation.
+ * Applies the schema of a channel to the value that a select has received. In each function, `scope` is the scope of
+ * the select's operation.
  *
- * The code gets that error, and may catch it. If it does not, the runner lets it run again with the value recorded as refused,
- * and from then on the select refuses such values by itself. A declared signal or request does so from the start.
- * A value that may not be refused pauses the run instead, and stays there for corrected code.
+ * If the schema refuses the value, the code gets that error and may catch it. If the code does not, the runner executes
+ * it again with the value recorded as refused, and from then on the select refuses such values by itself. A declared
+ * signal or request does so from the start. A value that may not be refused pauses the run instead, and stays there for
+ * corrected code.
  */
 import { dropRefusedValue, progressOf, refusalOf, resultOf, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -51,7 +52,7 @@ export function endRefused({ run }: Instance, op: string, { onRefusal }: Screeni
   onRefusal(resultOf(entry), error);
 }
 
-/** Gives a promise if the schema is asynchronous. */
+/** Reads the outcome of the select for the first time. It gives a promise if the schema is asynchronous. */
 export function firstReading<T>(scope: Scope, instance: Instance, received: Received<T>): T | Promise<T> {
   let selected!: T | Promise<T>;
   try {
@@ -78,7 +79,7 @@ export async function recorded<T>(
   first: Promise<T>,
   received: Received<T>,
 ): Promise<T> {
-  // A replay does not wait for it.
+  // A replay does not await this promise, so its rejection must not count as unhandled.
   first.catch(() => undefined);
   const run = async ({ attempt }: StepContext): Promise<Verdict<T>> => {
     try {
@@ -100,12 +101,15 @@ export async function recorded<T>(
 function noted(scope: Scope, instance: Instance, { chan }: Received<unknown>, error: object): unknown {
   const { run, schemaErrors, settings } = instance;
   const mayRefuse = settings.workflow.isWorkflow ?? isInboxOf(settings.id, String(chan));
-  // A value that a replay finds invalid was valid once, and the code has gone on with it.
+  // A value that a replay finds invalid was valid once, and the code has continued with it.
   if (mayRefuse && !run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
   return error;
 }
 
-/** For a select that refuses invalid values. A replay takes the refusal from the journal, because schemas change. */
+/**
+ * Reads the outcome of a select that refuses invalid values. A replay takes the refusal from the journal, because
+ * schemas change.
+ */
 export async function screened<T>(
   scope: Scope,
   instance: Instance,

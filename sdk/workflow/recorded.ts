@@ -1,6 +1,6 @@
 /**
- * Lets the SDK's own process code follow the journal, where its operations depend on values that a deployment may change.
- * Such code asks for what the run has done before, and decides freely only where the journal ends.
+ * Lets the SDK's own workflows follow the journal, where their operations depend on values that a deployment may
+ * change. Such code asks for what the run has done before, and decides freely only where the journal ends.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { operationAhead, type Scope } from "../interpreter/for-code.js";

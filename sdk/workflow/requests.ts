@@ -1,5 +1,6 @@
 /**
- * `p.request`: takes a request in a select, and answers it. The answer is stored in the same write as what the code does next.
+ * `p.request`: takes a request in a select, and replies to it. The reply is stored in the same write as what the code
+ * does next.
  */
 import { newScope, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -17,7 +18,7 @@ import type { Instance } from "./instance.js";
 import { screening } from "./received.js";
 import { awaitable } from "./waiting.js";
 
-/** A value that was sent to the raw channel has nobody who waits for an answer. */
+/** Refuses a value that was sent straight to the channel, because nobody waits for a reply to that. */
 const hasCaller: StandardSchema = {
   "~standard": {
     version: 1,
@@ -70,12 +71,12 @@ export function endRequests({ unanswered }: Instance, iteration: Scope, { hasThr
 /** The function that answers the request in `result`. Only its first answer counts. */
 function answering(scope: Scope, instance: Instance, name: string, result: ResultOut) {
   const key = replyKeyIn(result.Data);
-  // The answer is numbered below its select, so the code can give it at any place.
+  // The reply is numbered below its select, so the code can give it at any point without changing other numbers.
   const own = newScope(`${result.Select}.2`, scope.branch, scope);
   return (make: () => AskReply, unlessFailed = false): void => {
     if (key === undefined || own.count > 0) return;
     const Chan = replyChannel(instance.settings.id, key);
-    // A replay does not check the answer again, because schemas change.
+    // A replay does not check the reply again, because schemas change.
     const Value = instance.run.journal.get(`${own.path}.1`) ? undefined : make();
     const answer = { name, ...(Value && "why" in Value && { error: shortError(Value.error) }) };
     const effect = () => ({ kind: "close", close: { Chan, Value }, unlessFailed }) as const;

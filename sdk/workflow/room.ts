@@ -9,23 +9,23 @@ import type { Coding } from "../values/coding.js";
 import { inlineValuesMax, sizeOf, sizeText, survey } from "../values/size.js";
 import type { StepContext } from "./context.js";
 
-/** The member of a step's context that tells how its result is written. `import` and `require` get the same symbol. */
+/** The key in a step's context that tells how its result is written. `import` and `require` get the same symbol. */
 export const codingOfStep = Symbol.for("slct.coding");
 
 const mebibyte = 1024 * 1024;
-/** By default the service takes 4 MiB in a commit. That has more than the result, and a codec adds a third. */
+/** By default the service takes 4 MiB in a commit. A commit holds more than the result, and a codec adds a third. */
 const loggedBytesMax = { plain: 3.5 * mebibyte, encoded: 2.5 * mebibyte } as const;
 /** By default the service takes 50,000 JSON values for each 256 KiB of a commit. Some are left for the rest of it. */
 const loggedValuesMax = { count: 49_000, perBytes: 256 * 1024 } as const;
 
 export interface Excess {
-  /** Such as `has 5 MiB, and at most 3.5 MiB can be stored`. */
+  /** The end of a sentence about the result, such as `has 5 MiB, and at most 3.5 MiB can be stored`. */
   readonly text: string;
   /** What an operator can do about it. */
   readonly advice?: string;
 }
 
-/** Undefined if `result` fits. */
+/** Says why `result` cannot be stored. Undefined if it fits. */
 export async function excessOf(step: StepContext, result: Json): Promise<Excess | undefined> {
   const { store, codecs, options = {} } = (step as StepContext & { readonly [codingOfStep]: Coding })[codingOfStep];
   const text = JSON.stringify(result);
@@ -33,7 +33,7 @@ export async function excessOf(step: StepContext, result: Json): Promise<Excess 
   const isLarge = bytes > inlineBytesMax || survey(result).values > inlineValuesMax;
   if (isLarge && (await store?.exists(options))) return excessOfBytes(sizeOf(result, text), valueBytesMax);
 
-  // The service does not read what a codec has written.
+  // The service does not parse what a codec has written, so it counts no values there.
   const isEncoded = codecs.length > 0;
   const excess =
     excessOfBytes(bytes, loggedBytesMax[isEncoded ? "encoded" : "plain"]) ??

@@ -1,5 +1,6 @@
 /**
- * The driver of the interpreter: it gives it what has happened, and runs the code in the turns that follow from that.
+ * The runner drives the interpreter: it reports what has happened, and executes the code in the turns that follow from
+ * that.
  *
  * It decides nothing that is stored, and sends no request: worker/activation.ts stores the run, and runs its steps.
  */
@@ -51,7 +52,7 @@ export class Runner {
     this.run = this.instance.run;
   }
 
-  /** Runs the code with all entries of its journal. New code that does not fit may begin an iteration again. */
+  /** Replays the code with all entries of its journal. New code that does not fit may begin an iteration again. */
   static async open(settings: Settings): Promise<Runner> {
     const runner = new Runner(settings);
     await settings.log.replay(() => runner.#takeTurns());
@@ -65,14 +66,14 @@ export class Runner {
     return Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) });
   }
 
-  /** To be called when the code gets no further turn. Its record can still be read. */
+  /** Call this when the code gets no further turn. The run's record can still be read. */
   close(): void {
     this.instance.remote?.closed();
   }
 
   /**
-   * The way on for a run that is broken because its code has not caught the error of a schema: a sender must not stop a run.
-   * Undefined if the code has run a step or stored something since it got that error.
+   * The remedy for a run that is broken because its code has not caught the error of a schema. A sender must not be
+   * able to stop a run. Undefined if the code has run a step or stored something since it got that error.
    */
   withoutInvalidValue(): Rewind | undefined {
     const cause = brokenBy(this.run)?.cause;
@@ -80,7 +81,7 @@ export class Runner {
     return op === undefined ? undefined : withoutValue(this.run, op, writeError(cause));
   }
 
-  /** A new runner, whose code knows what the service has refused. */
+  /** Executes the code again in a new runner, which knows what the service has refused. */
   async rewind({ origin, error, results }: Rewind): Promise<Runner> {
     const again = await Runner.open({ ...this.instance.settings, ...origin });
     this.close();
@@ -95,7 +96,10 @@ export class Runner {
     return this.#takeTurns();
   }
 
-  /** @returns whether the step will be tried again */
+  /**
+   * Reports the end of an attempt.
+   * @returns whether the step will be tried again
+   */
   async endStep(op: string, result: StepResult, span?: Span): Promise<boolean> {
     const open = this.run.open.get(op);
     if (open?.kind !== "step" || isOver(this.run)) return false;
@@ -110,7 +114,7 @@ export class Runner {
     return isRetried;
   }
 
-  /** To be called when the service has stored `commit`. */
+  /** Call this when the service has stored `commit`. */
   stored(commit: Commit): void {
     step(this.run, { kind: "stored", commit });
     step(this.run, { kind: "time", nowMs: this.instance.settings.nowMs() });
@@ -169,10 +173,11 @@ export class Runner {
     const { run, instance } = this;
     const { id, workflow, interceptors } = instance.settings;
     const p = makeContext(run.code.main, instance);
-    // A replay shows that an input from code was right, also if the schema has changed. A task checks it in its step.
+    // In a replay, an input from code has passed its check before, even if the schema has changed since. A task checks
+    // its input in its step.
     const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !workflow.task);
     const schema = mustAccept ? workflow.accepts : undefined;
-    // A message leaves its input to the object.
+    // A message does not accept its input, because its object does that.
     if (schema === undefined && (!isBuiltIn(workflow) || workflow.task)) step(run, { kind: "accepted" });
     void this.#main(async () => {
       if (schema) await instance.accept(schema, run.data);
@@ -208,14 +213,14 @@ export class Runner {
     await compensate(instance, written);
   }
 
-  /** The service refuses to store what the code did. */
+  /** Tells the code that the service refuses to store what it did. */
   #refuse(error: WrittenError): void {
     const { onError, turns } = this.instance;
     if (onError) onError(readError(error));
     else turns.end({ error: { ...error, maybeDone: true } });
   }
 
-  /** An object checks its variables itself, and fails only the message. */
+  /** Breaks the run if a variable is not JSON. An object checks its variables itself, and fails only the message. */
   #checkVars(): void {
     const { run, turns, values } = this.instance;
     if (run.isReplay || brokenBy(run) || isBuiltIn(run.origin.workflow)) return;

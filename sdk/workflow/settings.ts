@@ -1,5 +1,5 @@
 /**
- * What a runner needs: the code of a process, what is stored of its run, and its surroundings.
+ * What a runner needs: the code of a workflow, what is stored of its run, and its surroundings.
  */
 import type { Origin } from "../interpreter/for-code.js";
 import type { SlctError } from "../values/errors.js";
@@ -11,7 +11,7 @@ import type { RunLog } from "./log.js";
 export interface Settings extends Origin {
   readonly workflow: AnyProcess;
   readonly guard: Guard | undefined;
-  /** A codec covers all values, so the library shows none in variables. */
+  /** A codec covers all values, so the SDK's own workflows must show none in their variables. */
   readonly coversAll?: boolean;
   /** A codec writes `Data` and the journal. */
   readonly isEncoded: boolean;
@@ -23,18 +23,21 @@ export interface Settings extends Origin {
   /** How long code may await something that is not an operation, ms. */
   readonly foreignMs: number;
   readonly interceptors: readonly Interceptor[];
-  /** Code may break its run while no worker looks at it. */
+  /** Called when the run breaks. Code can break its run even while no worker holds it. */
   readonly onBroken?: (error: SlctError) => void;
-  /** That of the client of the worker. */
+  /** The namespace of the worker's client. */
   readonly namespace?: string | undefined;
-  /** For steps of the SDK. A program without endpoints cannot ask. */
+  /** Lets the SDK's own steps ask whether a state exists. It is absent in a program without endpoints. */
   readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
-  /** For schedules, and absent in the same programs: the open runs with this prefix that somebody has repaired. */
+  /**
+   * Lists the open runs with this prefix that somebody has repaired, for schedules. It is absent in a program without
+   * endpoints.
+   */
   readonly repairedRuns?: ((prefix: string) => Promise<string[]>) | undefined;
   /** Called within each `p.since`, with its result. */
   readonly onSince?: (version: string, isNew: boolean) => void;
   /** Called when a loop continues from its stored state, with the state that the code would begin it with. */
   readonly onStoredLoop?: (first: unknown, stored: unknown) => void;
-  /** Keeps every operation that the code asks for, with its line. */
+  /** The instance keeps every operation that the code asks for, with its line. */
   readonly isTraced?: true;
 }

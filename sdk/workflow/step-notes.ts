@@ -15,7 +15,7 @@ export function notesOf({ options }: StepCode, result: Stored): StepNotes | unde
   const given: unknown = options.notes(restore(structuredClone(result)) as never) ?? {};
   if (!isRecord(given)) throw new TypeError("the function must return an object, such as `{ hidden: true }`");
   if (typeof given["then"] === "function") {
-    // Node.js ends the process if nobody handles a rejection.
+    // Node.js ends the program if nobody handles a rejection.
     Promise.resolve(given).catch(() => undefined);
     throw new TypeError("the function must not be async");
   }
@@ -57,7 +57,7 @@ function isCount(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
 
-/** Step names of one workflow with a warning of their own. Code can build any number of names. */
+/** The most step names of one workflow that get a warning of their own. Code can build any number of names. */
 const warnedStepsMax = 20;
 const warnedSteps = new WeakMap<object, Set<string>>();
 

@@ -1,5 +1,5 @@
 /**
- * The code of a step, and what the process gets when a step has ended.
+ * The code of a step, and what the workflow gets when a step has ended.
  */
 import type { Json } from "../../protocol/responses.js";
 import { codeOf, SlctError } from "../values/errors.js";
@@ -29,7 +29,7 @@ export function valueOf(entry: JournalEntry): Json | undefined {
   return result ? (restore(result) as Json | undefined) : null;
 }
 
-/** Stands for a value that was lost. To await it is fine, to use it is an error. */
+/** Stands for a value that could not be stored. The code may await it, but any other use throws. */
 function unusable(why: string): Json {
   const refuse = () => {
     throw new SlctError("not_durable", why);

@@ -1,7 +1,7 @@
 /**
  * Replaces a function of an object for a short time, many thousand times a second.
  *
- * It assigns to the object that has the function. To define and delete properties is much slower.
+ * A swap assigns to the object that has the function, because defining and deleting properties is much slower.
  */
 
 export type Callable = (this: unknown, ...args: unknown[]) => unknown;
@@ -10,7 +10,7 @@ export class Swap {
   readonly #owner: object;
   readonly #name: string;
   readonly #wrap: (real: Callable) => Callable;
-  /** The program may replace the function too, as fake timers do. */
+  /** The last real function and its replacement. The program may replace the function too, as fake timers do. */
   #last: { readonly real: Callable; readonly wrapped: Callable } | undefined;
   /** The owner or one of its prototypes, while the function is replaced. */
   #holder: object | undefined;
@@ -21,7 +21,7 @@ export class Swap {
     this.#wrap = wrap;
   }
 
-  /** A function that is missing or read-only stays as it is. */
+  /** Replaces the function. A function that is missing or read-only stays as it is. */
   apply(): void {
     const name = this.#name;
     const real = (this.#owner as Record<string, Callable | undefined>)[name];

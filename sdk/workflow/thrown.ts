@@ -1,6 +1,7 @@
 /**
- * What an error of process code means. An outcome ends the process, which stores the operations that it came from, so that a
- * retry repeats exactly those. A bug pauses the process, so that it continues from its journal when the code is mended.
+ * What an error of workflow code means. An outcome ends the run, which stores the operations that the error came from,
+ * so that a retry repeats exactly those. A bug pauses the run, so that it continues from its journal when the code is
+ * corrected.
  */
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
@@ -13,17 +14,17 @@ import { lineIn, writeThrown } from "../values/frames.js";
 const bugs = new WeakMap<Failure, unknown>();
 
 /**
- * Errors of `p` with which other code can go on: a newer version knows the process, or catches the value that somebody has sent to a
- * channel with a schema.
+ * These errors of `p` pause the run, because other code could continue: a newer version may know the workflow, or may
+ * catch the error for an invalid value in a channel.
  */
 const mendable: ReadonlySet<string> = new Set(["unknown_process", "invalid_value"]);
 
-/** Whether `thrown` ends a process: a {@link Failure}, or an error of `p` itself, such as `closed`. */
+/** Whether `thrown` ends a run: a {@link Failure}, or an error of `p` itself, such as `closed`. */
 export function isOutcome(thrown: unknown): boolean {
   return thrown instanceof Failure ? !bugs.has(thrown) : thrown instanceof SlctError && !mendable.has(thrown.code);
 }
 
-/** The error that pauses a process whose code has thrown `thrown`: with its line, and the stack below it. */
+/** The error that pauses a run whose code has thrown `thrown`. Its message has the line, and the stack below it. */
 export function bugOf(thrown: unknown): SlctError {
   const cause = thrown instanceof Failure ? (bugs.get(thrown) ?? thrown) : thrown;
   if (isSlctError(cause, "unknown_process")) return cause;
@@ -47,7 +48,7 @@ export function readLoopError(written: WrittenError, thrown?: unknown): Failure 
 }
 
 const origins = new WeakMap<object, readonly string[]>();
-/** The most errors that are followed from one. */
+/** The most errors that {@link causesOf} visits through `cause` and `errors`. */
 const errorsMax = 2048;
 
 export function causedBy<E>(error: E, ...ops: readonly string[]): E {

@@ -5,9 +5,9 @@
  * microtasks is empty. With setImmediate (Node, Bun, Deno), nothing else runs between two callbacks that are queued
  * together. The guard depends on that, so it works only there (guard.ts).
  *
- * Code that awaits anything else continues after the turn has ended. If it has no open operation, this
- * shows at once, and the turn goes on for a limited time. Otherwise it shows when the code asks between two turns, and
- * then the run is broken.
+ * Code that awaits anything else continues after the turn has ended. If it has no open operation, this shows at once,
+ * and the turn is extended for a limited time. Otherwise it shows when the code asks between two turns, and then the
+ * run is broken.
  */
 import { brokenBy, isOver, outcomeOf, step, type Mismatch, type Run } from "../interpreter/for-code.js";
 import type { Completion } from "../../runs/format/run.js";
@@ -19,9 +19,9 @@ import { raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
 import { bugOf, isOutcome } from "./thrown.js";
 
-/** Tests may replace the global one later. */
+/** This is the real timer, because tests may replace the global one later. */
 const setTimer = setTimeout;
-/** The rejections of one run that a warning names. */
+/** The most rejections of one run that are kept for warnings. */
 const rejectionsMax = 100;
 /** The rejected promises of which the program has not been told. */
 const caught = new WeakSet<object>();
@@ -33,7 +33,7 @@ export class Turns {
   #last: { readonly label: string; readonly stack: Site } | undefined;
   #onActivity: () => void = () => undefined;
   #warned = false;
-  /** Work that the code waits for. It gives the begin of the next turn. */
+  /** Work that the code waits for between two turns. It gives the function that begins the next turn. */
   #between: (() => Promise<() => void>) | undefined;
 
   /** The promises of the code that are rejected, and that nothing awaits so far. */
@@ -42,7 +42,7 @@ export class Turns {
     rejected: (promise, reason) => {
       caught.add(promise);
       if (this.#rejections.size < rejectionsMax) this.#rejections.set(promise, readable(reason));
-      // I/O fails between two turns, and the run may have no further one.
+      // I/O fails between two turns, and the run may have no further turn, so the warning cannot wait.
       if (!this.#mayAsk && !this.#run.isReplay) this.#warnOfRejections();
     },
     handled: (promise) => this.#rejections.delete(promise) || caught.has(promise),
@@ -62,7 +62,10 @@ export class Turns {
     if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
   }
 
-  /** The code may still await a Failure. But it may as well wait for ever for what a bug has kept from happening. */
+  /**
+   * Warns of the rejections that nothing awaits. A Failure gets time until the run ends, because the code may still
+   * await it. A bug is reported at once, because the code may wait for ever for what the bug has prevented.
+   */
   #warnOfRejections(): void {
     const { id, workflow, warn } = this.#settings;
     for (const [promise, reason] of this.#rejections) {
@@ -85,14 +88,19 @@ export class Turns {
     });
   }
 
-  /** Starts what the last turn has left to {@link between}. Gives the begin of the turn that follows it. */
+  /**
+   * Starts the work that the last turn has left to {@link between}. It gives the function that begins the next turn.
+   */
   takeBetween(): Promise<() => void> | undefined {
     const work = this.#between;
     this.#between = undefined;
     return work?.();
   }
 
-  /** Called before each operation. @throws SlctError `not_durable` outside of a turn; what has broken the run */
+  /**
+   * Checks that the code may ask for an operation now.
+   * @throws SlctError `not_durable` outside of a turn; the error that has broken the run
+   */
   admit(label: string, stepCode?: unknown): void {
     if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the run has ended`);
     const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.workflow, label, stepCode) : callSite();

@@ -1,5 +1,5 @@
 /**
- * Checks the values that the code of one process gives to be stored, at the line that gives them.
+ * Checks the values that the code of one run gives to be stored, at the line that gives them.
  */
 import { keepsDates, letsValuesPass, step, type Run, type Vars } from "../interpreter/for-code.js";
 import type { Json } from "../../protocol/responses.js";
@@ -12,7 +12,7 @@ import type { Settings } from "./settings.js";
 export class Values {
   readonly #run: Run;
   readonly #settings: Settings;
-  /** The text of each variable that is stored or was found right. */
+  /** The JSON of each variable that is stored or has passed the check. */
   #vars: ReadonlyMap<string, string | undefined>;
 
   constructor(run: Run, settings: Settings) {
@@ -21,12 +21,19 @@ export class Values {
     this.#vars = textsOf(settings.vars);
   }
 
-  /** For `Data` and the journal. The service does not read what a codec has written. @throws SlctError `not_durable` */
+  /**
+   * Checks a value for `Data` or the journal. The rules are looser with a codec, because the service does not parse
+   * what a codec has written.
+   * @throws SlctError `not_durable`
+   */
   stored(given: unknown, what: string): Stored {
     return this.#stored(given, what, !this.#settings.isEncoded);
   }
 
-  /** For an inbox or a promise. @throws SlctError `not_durable` */
+  /**
+   * Checks a value for an inbox or a promise.
+   * @throws SlctError `not_durable`
+   */
   message(given: unknown, what: string): Stored {
     return this.#stored(given, what, true);
   }
@@ -43,7 +50,10 @@ export class Values {
     return stored;
   }
 
-  /** For a channel, whose values are bare JSON. @throws SlctError `not_durable` */
+  /**
+   * Checks a value for a channel, whose values are bare JSON.
+   * @throws SlctError `not_durable`
+   */
   plain(given: unknown, what: string): Json {
     const copy = plainCopy(given);
     if (copy !== undefined) return copy;
@@ -57,7 +67,11 @@ export class Values {
     return keepsDates(this.#run) || stored.dates === undefined ? stored : { ...stored, dates: undefined };
   }
 
-  /** @param isMessage it reaches its object through a channel @throws SlctError `not_durable` */
+  /**
+   * Checks the input of a child.
+   * @param isMessage the input reaches its object through a channel
+   * @throws SlctError `not_durable`
+   */
   input(given: unknown, isMessage: boolean): unknown {
     const plain = plainCopy(given);
     if (plain !== undefined) return plain;
@@ -95,7 +109,10 @@ export class Values {
     }
   }
 
-  /** To refuse it would break programs that work with the text of a `Date`. */
+  /**
+   * Warns of a value that comes back as its JSON. Refusing it would break programs that work with the string of a
+   * `Date`.
+   */
   #warnOfConversion(value: unknown, what: string, keepsDate: boolean): void {
     if (this.#run.isReplay) return;
     const { workflow, warn } = this.#settings;

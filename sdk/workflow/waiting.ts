@@ -130,7 +130,7 @@ export function awaitable<Outcome, T>(
 
 /** A select that waits again, because the schema has refused a value. Its waits are numbered below its first operation. */
 interface Again {
-  /** When it began. Its timers go on. */
+  /** When the select first began. Its timers keep counting from then. */
   readonly sinceMs: number;
 }
 
@@ -156,7 +156,7 @@ export async function selectIn<C extends Cases>(
         ended.add(tag);
         if (isLateCase(run, open, { op: operationOf(one), is: one.label })) return;
         first ??= { tag, read };
-        // Unless the service has chosen another case.
+        // The step or branch wins, unless the service has already chosen another case.
         if (interruptForCase(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
       };
       const failed = (error: unknown) => end(() => ({ ok: false, error: failureOf(error) }));
@@ -226,7 +226,7 @@ function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodie
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
 }
 
-/** What the service takes. Each process has one select for its cancellation. */
+/** These are maximums of the service. Each run needs one of its selects for its cancellation. */
 const casesMax = 1024;
 const waitsMax = selectsMax - 1;
 
@@ -234,7 +234,10 @@ function tooMany(message: string): SlctError {
   return new SlctError("too_large", message);
 }
 
-/** @throws what is no outcome, but a bug */
+/**
+ * Turns the error of a step or branch into the outcome of its case.
+ * @throws the error itself if it is a bug
+ */
 function failureOf(error: unknown): Failure {
   if (!isOutcome(error)) throw error;
   return error instanceof Failure ? error : readError(writeError(error));

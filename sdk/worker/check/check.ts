@@ -40,10 +40,10 @@ export interface CheckOptions extends ReplayOptions {
 }
 
 const defaults = { samples: 100, foreignMs: 2000 } as const;
-/** Runs whose journals are in memory at the same time. */
+/** The most runs whose journals are in memory at the same time. */
 const parallelMax = 8;
 const failedMax = 1000;
-/** For each sample, so many ended runs of a workflow are searched for those of an old version. */
+/** For each sample, this many ended runs of a workflow are searched for those of an old version. */
 const searchedPerSample = 50;
 /** Completed runs of any version that are replayed to find calls of `p.since`. */
 const scoutsMax = 10;
@@ -107,7 +107,7 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
   for (const filter of filters) {
     const failed = reader.newest({ ...filter, status: "failed" }, (count) => count < failedMax);
     await each(failed, async (state) => (state.Labels?.[markLabel] === "owed" ? undefined : survey.failed(state)));
-    // All runs that owe a compensation count, and some of them were cancelled.
+    // All runs with a failed compensation count. They need a list of their own, because some of them were cancelled.
     const owing = reader.newest({ ...filter, labels: { [markLabel]: "owed" } }, () => true);
     await each(owing, (state) => survey.failed(state));
   }
@@ -140,7 +140,7 @@ async function* completedRuns(
   const wantsMore = (count: number) =>
     count < samples * searchedPerSample && (count < scoutsMax || [...wanted.values()].some((left) => left > 0));
   for await (const state of reader.newest({ type, status: "done" }, wantsMore)) {
-    // A completed run whose key is no longer in use cannot break.
+    // A completed run whose codec key is no longer in use cannot break, so it is skipped.
     const data = await reader.dataOf(state).catch(ignoring("bad_answer"));
     if (data === undefined || !("result" in data) || "error" in data.result) continue;
     const left = wanted.get(data.version);

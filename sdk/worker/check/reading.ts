@@ -18,7 +18,7 @@ import { SlctError, ignoring } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 import { withJournal } from "../../values/stored.js";
 
-/** States in one page. The service also ends a page at a size. */
+/** The most states in one page. The service also ends a page at a certain size. */
 const pageStates = 250;
 
 function isOpen({ Status }: StateOut): boolean {
@@ -41,7 +41,7 @@ export class Reader {
     return Counts.waiting + Counts.pending + Counts.running + Counts.paused;
   }
 
-  /** One list by ID, so that no run is missed because its status changes meanwhile. */
+  /** Lists the open states. It is one list by ID, so that no run is missed because its status changes meanwhile. */
   async *open(filter: StateFilter): AsyncGenerator<StateOut> {
     const open = { ...filter, status: "open" as const };
     // Nodes up to 0.3 lack this filter.
@@ -51,7 +51,7 @@ export class Reader {
     for await (const state of this.#states(hasFilter ? open : filter)) if (isOpen(state)) yield state;
   }
 
-  /** The states that have changed last, as long as `wantsMore` says so. It gets their number so far. */
+  /** Lists the states that have changed last, as long as `wantsMore` is true for their number so far. */
   async *newest(filter: ListStatesOptions, wantsMore: (count: number) => boolean): AsyncGenerator<StateOut> {
     let count = 0;
     for await (const state of this.#states({ ...filter, order: "newest" })) {
@@ -76,7 +76,10 @@ export class Reader {
     return Journal ? { ...state, Journal } : this.again(state);
   }
 
-  /** Undefined if the state is no run. @throws SlctError if it cannot be read */
+  /**
+   * The decoded data of a run. Undefined if the state is not a run.
+   * @throws SlctError if it cannot be read
+   */
   async dataOf({ ID, Data }: StateOut): Promise<RunData | undefined> {
     const data: unknown = await read(this.#codingOf(ID), Data);
     if (isRunData(data)) return data;
@@ -98,7 +101,10 @@ export class Reader {
     return { ...state, Results: await readResults(this.#codingOf(state.ID), state.Results) };
   }
 
-  /** The state as the next worker would get it. A deployment may end its holder, so a lease counts as a lost delivery. */
+  /**
+   * The state as the next worker would get it. A deployment may end the worker that holds it, so a current lease counts
+   * as a lost delivery.
+   */
   async delivered(state: StateOut, { turn }: RunningData): Promise<StateOut> {
     if (state.Status === "waiting") return state;
     if (state.Status !== "running") {
@@ -112,7 +118,7 @@ export class Reader {
     return { ...state, Attempt: 2, ...(begun.length > 0 && { LastDetails: { begun } }) };
   }
 
-  /** What workers have declared. None if the token may not list that. */
+  /** The definitions that workers have declared. The list is empty if the token may not read them. */
   async definitions(): Promise<readonly DefinitionOut[]> {
     return (await this.#client.listDefinitions(this.#call).catch(ignoring("forbidden"))) ?? [];
   }

@@ -42,7 +42,7 @@ export interface Rehearsal {
 export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | undefined> {
   const { state, found } = rehearsal;
   const { gaps, queued, admission, partial } = found.data;
-  // Its selects are not those of its code.
+  // A run that is being rewound, or that waits for a limit, has selects that its code did not ask for.
   if (gaps) return void (await probe(settingsOf(withoutSelects(rehearsal))));
   if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal)))).close();
   // A worker drops the steps that a corrected bug has executed in a `finally`.
@@ -72,7 +72,10 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
   return isRepeated ? unknownStep(runner.run) : undefined;
 }
 
-/** A completed run shows where open ones can get. The code may go on behind its journal. @throws what breaks it */
+/**
+ * Replays a completed run, which shows where open runs can get. The code may continue after the end of the journal.
+ * @throws the error that breaks the run
+ */
 export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem | undefined> {
   const runner = await replayed({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: undefined });
   runner.close();
@@ -80,7 +83,11 @@ export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem |
   return unreplayed && isOperation(unreplayed.op) ? endsBefore(runner, unreplayed.is) : undefined;
 }
 
-/** @param failed the steps that the retry repeats with their idempotency keys. @throws what breaks it */
+/**
+ * Replays a failed run as its retry would.
+ * @param failed the steps that the retry repeats with their idempotency keys
+ * @throws the error that breaks the run
+ */
 export async function rehearseRetry(rehearsal: Rehearsal, failed: Retry["failed"]): Promise<undefined> {
   const steps = new Map(failed.map((step) => [step.op, step]));
   await probe({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: { steps, next: [] } });
@@ -114,7 +121,7 @@ export function lackingFields(first: unknown, stored: unknown): Problem | undefi
   return { code: "mismatch", text, isWarning: true };
 }
 
-/** What has broken a run, in short. */
+/** Describes in short what has broken a run. */
 export function problemOf(error: unknown, id: string): Problem {
   const line = firstLineOf(error);
   const place = lineIn(line);
@@ -134,7 +141,10 @@ function settingsOf({ state, found, surroundings }: Rehearsal): Settings {
   return { ...originOf(state, found), ...surroundings, ...silent };
 }
 
-/** A worker trusts code of the same version. The check does not, but it only keeps other steps from taking a key. */
+/**
+ * The settings for a run whose delivery is repeated. A worker trusts code of the same version. The check does not, but
+ * it only verifies that no other step takes the key of a step that may have begun.
+ */
 function settingsOfRepeated(rehearsal: Rehearsal): Settings {
   const settings = settingsOf(rehearsal);
   if (settings.move) return settings;
@@ -159,7 +169,10 @@ function throwIfBroken(runner: Runner): void {
   throw error;
 }
 
-/** Whether the code only differs from a step that other runs have begun at that place. */
+/**
+ * Whether the code only differs from a step that other runs have begun at that position. This run may not have begun
+ * it.
+ */
 function isGuess(run: Run): boolean {
   const { Op: op = "", Recorded: is = "" } = brokenBy(run)?.details as Partial<Record<string, string>>;
   const isRecorded = run.durable.retries.has(op) || run.origin.mayHaveBegun?.steps.has(op);
@@ -185,7 +198,7 @@ function endsBefore({ run, instance }: Runner, label: string): Problem {
   return { code: "ends", text, place: lineIn(instance.turns.last), cause: kindOf(label) };
 }
 
-/** The run moves while a worker is in a step that nothing names: see interpreter/begun.ts. */
+/** Warns if the run moves while a worker is in a step that no record names: see interpreter/begun.ts. */
 function unknownStep(run: Run): Problem | undefined {
   const {
     origin: { move, mayHaveBegun },
@@ -203,7 +216,7 @@ function lineIn(text: string): string | undefined {
   return /([^\s(]+:\d+)\)?$/.exec(text)?.[1];
 }
 
-/** What labels share that differ only in the IDs of their runs. */
+/** The part of a label that does not depend on the IDs of its run, to group equal problems. */
 function kindOf(label: string): string {
   return stepNameIn(label) === undefined ? label.replace(/ .*/s, "") : withoutNumbers(label);
 }

@@ -6,7 +6,7 @@
 export interface CheckReport {
   /** False if a finding has the verdict `breaks`. */
   readonly ok: boolean;
-  /** In the order `breaks`, `warn`, `keep`, `remove`. */
+  /** The findings, in the order `breaks`, `warn`, `keep`, `remove`. */
   readonly findings: readonly CheckFinding[];
   readonly checked: CheckCounts;
 }
@@ -38,14 +38,14 @@ export interface CheckFinding {
     | "version"
     | "since";
   readonly workflow: string;
-  /** That of the runs, or the one to keep or remove. Empty if it is not known. */
+  /** The version of the runs, or the version to keep or remove. It is empty if it is not known. */
   readonly version: string;
-  /** How many runs it concerns, and the IDs of up to ten. */
+  /** How many runs the finding concerns, and the IDs of up to ten. */
   readonly count: number;
   readonly runs: readonly string[];
   /** The line of the code, such as `order.ts:19`. */
   readonly place?: string;
-  /** All of this in one line, for people. */
+  /** The whole finding in one line, for people. */
   readonly message: string;
 }
 
@@ -53,7 +53,7 @@ export interface CheckFinding {
 export interface Problem extends Pick<CheckFinding, "code"> {
   readonly text: string;
   readonly place?: string | undefined;
-  /** What runs with the same cause share, if their texts have IDs or values. */
+  /** The key by which equal problems are grouped, if their texts differ in IDs or values. */
   readonly cause?: string;
   readonly isWarning?: boolean;
   /** The worker of the run may be about to record that it begins another step. */

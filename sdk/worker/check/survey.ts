@@ -40,7 +40,7 @@ interface Judged {
   readonly need: Need;
 }
 
-/** How often a run is read until a guess about its step counts. */
+/** How often a run is read again before a guess about its step counts as a problem. */
 const looksMax = 10;
 
 export class Survey {
@@ -80,7 +80,10 @@ export class Survey {
     if (data.version !== "" && problem?.code !== "no_version") usage?.stored.add(data.version);
   }
 
-  /** A run that shows no way of an open one only helps to find the calls of `p.since`. */
+  /**
+   * Judges a completed run. Its problem counts only if an open run can take the same path. Otherwise it only helps to
+   * find the calls of `p.since`.
+   */
   async completed(listed: StateOut, usage: Usage): Promise<void> {
     const read = await this.#read(listed, "completed");
     if (read?.done === undefined || read.data.task) return;
@@ -100,7 +103,10 @@ export class Survey {
     (retry.data.retried?.isOwed ? usage?.owing : usage?.failed)?.add(need);
   }
 
-  /** Another deployment may run the SDK's own workflows. */
+  /**
+   * Whether the run is meant for this code. The SDK's own workflows count only if the code has them, because another
+   * deployment may execute them.
+   */
   #covers(id: string): boolean {
     const type = typeOf(id);
     return (
@@ -117,7 +123,9 @@ export class Survey {
     if (problem) this.problems.add(subjectOf(read, status), problem);
   }
 
-  /** Undefined if the state is gone, is no run, has kept nothing, or cannot be decoded. */
+  /**
+   * Reads a run with its journal. Undefined if the state is gone, is not a run, has kept nothing, or cannot be decoded.
+   */
   async #read(listed: WholeState, status: Subject["status"]): Promise<Read | undefined> {
     const { reader } = this.#options;
     let state: WholeState | undefined;
@@ -199,7 +207,7 @@ export class Survey {
     this.#note(read, "open", text === undefined ? undefined : { code: "no_activity", text, isWarning: true });
   }
 
-  /** Schedules and windows keep the version of the workflow that they start. */
+  /** Checks the run that a schedule or a window will start, because those keep the version of their workflow. */
   #plan({ state: { ID: id }, data }: Read): void {
     const target = targetOf(data);
     if (!target?.version || target.task || !this.#options.covers(target.name)) return;

@@ -1,7 +1,8 @@
 /**
  * Which versions of one workflow, and which of its calls of `p.since`, are still needed.
  *
- * Runs go on between a check and its deployment. So a call also stays for a run of an earlier version that has not reached it.
+ * Runs continue between a check and its deployment. So a call also stays for a run of an earlier version that has not
+ * reached it.
  */
 import { newestOf, type DefinitionOut } from "../../../protocol/definitions.js";
 import { isOlder } from "../../../protocol/serves.js";
@@ -13,10 +14,10 @@ import { counted, Tally, type CheckFinding } from "./report.js";
 /** What one run needs of the code. */
 export interface Need {
   readonly id: string;
-  /** The version that it has, and the one that would run it. */
+  /** The version that the run has, and the version that would execute it. */
   readonly from: string;
   readonly to: string;
-  /** The versions for which `p.since` is false in it. */
+  /** The versions for which `p.since` is false in the run. */
   readonly older: ReadonlySet<string>;
 }
 
@@ -45,15 +46,15 @@ class Needs {
 export class Usage {
   readonly open = new Needs();
   readonly failed = new Needs();
-  /** Of the runs that owe a compensation. Only their code can finish it. */
+  /** The needs of the runs with a failed compensation. Only their own code can finish it. */
   readonly owing = new Needs();
-  /** Of the runs that schedules and windows will start. */
+  /** The needs of the runs that schedules and windows will start. */
   readonly planned = new Needs();
   /** The versions that open runs have now. */
   readonly stored = new Set<string>();
-  /** The versions in its calls of `p.since`, each with the lines that replays have come to. */
+  /** The versions in the workflow's calls of `p.since`, each with the lines that replays have reached. */
   readonly calls = new Map<string, Set<string>>();
-  /** What an open run needs is not known, so nothing can go. */
+  /** An open run cannot be read. Its needs are not known, so the check advises to remove nothing. */
   hasUnreadable = false;
   readonly #name: string;
   readonly #versions: readonly string[];
@@ -74,7 +75,10 @@ export class Usage {
     if (place !== undefined) lines.add(place);
   }
 
-  /** Undefined also if a replay has found one of its marks at further lines, which are in other functions. */
+  /**
+   * The rollback that uses this version. Undefined also if a replay has found one of its two checks at further lines,
+   * which are in other functions.
+   */
   #rollbackOf(version: string): Rollback | undefined {
     return this.#rollbacks.find(({ added, removed, count }) => {
       const marks = [added, removed];
@@ -117,7 +121,7 @@ export class Usage {
   }
 
   #ofCalls(version: string, served: readonly string[]): CheckFinding {
-    // Only the runs of the versions between the marks of a rollback can take its branch.
+    // Only the runs of the versions between the two checks of a rollback can take its branch.
     const { added, removed = version } = this.#rollbackOf(version) ?? {};
     const isEarlier = (one: string) => !hasChangesOf(one, removed) && (added === undefined || hasChangesOf(one, added));
     const older = this.open.older.get(removed);
@@ -151,7 +155,10 @@ function lostRetries(failed: Tally | undefined): string {
   return failed ? `, but a retry of ${counted(failed.count, "failed run")} would need it` : "";
 }
 
-/** Replays find the calls in other functions, but only those that some run reaches. */
+/**
+ * The versions in the calls of `p.since` that the source of the workflow's function shows. Replays find the calls in
+ * other functions, but only those that some run reaches.
+ */
 function callsIn(definition: AnyProcess): string[] {
   const versions = Array.from(sourceOf(definition).matchAll(callPattern), ([, version = ""]) => version);
   return versions.filter((version) => hasChangesOf(definition.version, version));
@@ -163,14 +170,14 @@ const rollbackPattern = new RegExp(
   "g",
 );
 
-/** `p.since(3) && !p.since(4)`, written at `count` places. */
+/** A rollback is a pair of version checks such as `p.since(3) && !p.since(4)`. The code has it `count` times. */
 interface Rollback {
   readonly added: string;
   readonly removed: string;
   readonly count: number;
 }
 
-/** Only those whose marks the code does not use in another way. */
+/** Finds the rollbacks whose two versions the code does not check anywhere else. */
 function rollbacksIn(definitions: readonly AnyProcess[]): Rollback[] {
   const calls = definitions.flatMap(callsIn);
   const pairs = definitions.flatMap((one) => [...sourceOf(one).matchAll(rollbackPattern)]);
