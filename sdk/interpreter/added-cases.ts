@@ -1,6 +1,6 @@
 /**
- * New code may add cases to a select that the run has reached. An open select is then replaced, and its timers keep their times.
- * A select that has fired gives the code the same case as before, at its new position.
+ * New code may add cases to a select that the run has reached. An open select is then replaced, and its timers keep
+ * their times. A select that has fired gives the code the same case as before, at its new position.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -49,7 +49,7 @@ export function decidesAgain(run: Run, { Select, Op }: ResultOut): boolean {
   if (Op !== caseOps.time || select?.kind !== "select" || !run.origin.hasTimely) return false;
   const { heirs, cases } = select;
   const addsReceive = heirs !== undefined && cases.some((one, at) => one.Op === caseOps.recv && !heirs.includes(at));
-  // Only a put-back takes the result out of the state, and makes the ID of the select free.
+  // Only a final commit takes the result out of the state, and makes the ID of the select free.
   if (!addsReceive || run.selects.arrived.size > 1 || run.open.awake.size > 0) return false;
   run.selects.registered.delete(Select);
   select.heirs = undefined;

@@ -4,6 +4,7 @@
  * When the code has thrown, its other branches stop, and the running steps are aborted and awaited. Then the
  * compensations begin.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
 import type { WaitEntry } from "../../runs/format/format.js";
@@ -70,7 +71,7 @@ export type Turn =
    */
   | { readonly kind: "cancel"; readonly error: Error; readonly aborted: readonly Cancellation[] }
   /** Call the functions of `p.defer`. */
-  | { readonly kind: "undo" }
+  | { readonly kind: "compensate" }
   /** Break the run, with a message that says where its code is. */
   | { readonly kind: "mismatch"; readonly mismatch: Mismatch };
 
@@ -80,9 +81,9 @@ export function takeTurn(run: Run): Turn | undefined {
     if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginCompensation(run);
     const next = run.code.agenda[0]?.kind;
     if (!isOver(run) && (next === "result" || next === "stepEnded" || next === "lose")) makeRoom(run);
-    const task = run.code.agenda.shift();
-    if (task === undefined) return void releaseUnblocked(run);
-    const turn = perform(run, task);
+    const item = run.code.agenda.shift();
+    if (item === undefined) return void releaseUnblocked(run);
+    const turn = perform(run, item);
     if (turn) return turn;
   }
 }
@@ -115,10 +116,10 @@ export function addResults(run: Run, { results, isDelivered = false, isRepeated,
   if (run.code.mayHaveBegun.steps.size > 0) run.code.agenda.push({ kind: "delivered" });
 }
 
-function perform(run: Run, task: AgendaItem): Turn | undefined {
-  switch (task.kind) {
+function perform(run: Run, item: AgendaItem): Turn | undefined {
+  switch (item.kind) {
     case "replay":
-      return replayEntry(run, task.at);
+      return replayEntry(run, item.at);
     case "replayed": {
       const awaited = new Set(run.origin.data.partial?.selects);
       for (const id of run.unstored.cancels) if (!awaited.has(id)) run.unstored.handled.add(id);
@@ -129,16 +130,16 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
       return mismatch && { kind: "mismatch", mismatch };
     }
     case "result": {
-      if (task.isDelivered && !isOver(run) && postponesTimer(run, task.result)) return undefined;
+      if (item.isDelivered && !isOver(run) && postponesTimer(run, item.result)) return undefined;
       // In Python a cancellation hides the result of an open step, so the code would not register its compensation.
-      const mayHideResult = task.result.Select === cancelSelect && run.origin.workflow.isHosted && !isOver(run);
+      const mayHideResult = item.result.Select === cancelSelect && run.origin.workflow.isHosted && !isOver(run);
       const succeeded = mayHideResult ? takeSucceeded(run) : undefined;
-      if (succeeded === undefined) return takeResult(run, task.result);
-      run.code.agenda.unshift(task);
+      if (succeeded === undefined) return takeResult(run, item.result);
+      run.code.agenda.unshift(item);
       return endStep(run, succeeded);
     }
     case "stepEnded":
-      return endStep(run, task.entry);
+      return endStep(run, item.entry);
     // The code may now ask for a value that an earlier version, or a stopped branch, has received.
     case "takeover": {
       if (run.code.heldValues.size > 0) settleHeldValues(run);
@@ -147,19 +148,19 @@ function perform(run: Run, task: AgendaItem): Turn | undefined {
       if (!result) return undefined;
       if (run.selects.registered.has(result.Select)) run.unstored.interrupted.add(result.Select);
       withdraw(run, result.Select);
-      run.code.agenda.unshift(task);
+      run.code.agenda.unshift(item);
       return record(run, result);
     }
     // The worker that died could begin steps wherever it had nothing to store, so these steps are suspects.
     case "suspect":
-      if (!hasChanges(run)) for (const step of startableSteps(run)) if (isUnfinished(run, step)) task.steps.add(step);
+      if (!hasChanges(run)) for (const step of startableSteps(run)) if (isUnfinished(run, step)) item.steps.add(step);
       return undefined;
     case "lose":
-      for (const step of task.steps) {
-        task.steps.delete(step);
-        const entry = run.open.due.has(step) && isUnfinished(run, step) && loseAttempt(run, step, task.why);
+      for (const step of item.steps) {
+        item.steps.delete(step);
+        const entry = run.open.due.has(step) && isUnfinished(run, step) && loseAttempt(run, step, item.why);
         if (!entry) continue;
-        run.code.agenda.unshift(task);
+        run.code.agenda.unshift(item);
         return endStep(run, entry);
       }
       return undefined;
@@ -198,18 +199,16 @@ function replayEntry(run: Run, at: number): Turn | undefined {
  */
 export function isTurnStored(run: Run): boolean {
   if (isRecorded(run)) return true;
-  const [task] = run.code.agenda;
-  return task?.kind === "replay" && run.origin.data.journal.findLastIndex((entry) => readAs(entry, "wait")) >= task.at;
+  const [item] = run.code.agenda;
+  return item?.kind === "replay" && run.origin.data.journal.findLastIndex((entry) => readAs(entry, "wait")) >= item.at;
 }
 
 /** The entries that the replay has still to reach, up to the first one that a retry may drop. */
 export function* comingEntries(run: Run): Iterable<JournalEntry> {
-  const {
-    origin: { data },
-  } = run;
-  const [task] = run.code.agenda;
+  const { data } = run.origin;
+  const [item] = run.code.agenda;
   const end = (run.probe && data.gaps?.at) ?? data.journal.length;
-  for (let at = task?.kind === "replay" ? task.at : end; at < end; at++) yield data.journal[at] as JournalEntry;
+  for (let at = item?.kind === "replay" ? item.at : end; at < end; at++) yield data.journal[at] as JournalEntry;
 }
 
 /**
@@ -281,7 +280,8 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
  * later, or a retry may follow.
  */
 export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boolean {
-  if (!run.unstored.cancels.has(Select) || run.unstored.handled.has(Select) || !Ok || Op > 2) return false;
+  const isExchange = Ok && (Op === caseOps.recv || Op === caseOps.send);
+  if (!isExchange || !run.unstored.cancels.has(Select) || run.unstored.handled.has(Select)) return false;
   if (thrownBy(run) !== undefined && !isCancelled(run)) return true;
   // A private channel may end with the branch that has waited there.
   return Op === caseOps.recv && (!isPrivateTo(run.origin.id, String(Chan)) || run.unstored.interrupted.has(Select));
@@ -352,12 +352,16 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
 
 /** Begins the compensations. All other branches of the failed run have stopped. */
 function beginCompensation(run: Run): Turn {
-  const wentOn = run.ending.endedAfterFailure.length > 0 && { wentOn: [...run.ending.endedAfterFailure] };
-  const compensates = run.ending.compensatedChildren.size > 0 && { undoes: [...run.ending.compensatedChildren] };
-  mark(run, marks.undo, { ...wentOn, ...compensates, ...(isCancelled(run) && { cleanedUp: run.ending.hasCleanedUp }) });
+  const { endedAfterFailure, compensatedChildren, hasCleanedUp } = run.ending;
+  const notes = present({
+    wentOn: endedAfterFailure.length > 0 ? [...endedAfterFailure] : undefined,
+    undoes: compensatedChildren.size > 0 ? [...compensatedChildren] : undefined,
+    cleanedUp: isCancelled(run) ? hasCleanedUp : undefined,
+  });
+  mark(run, marks.undo, notes);
   endOperation(run, "");
-  run.phase = { is: "undoing", causes: thrownBy(run) ?? [] };
-  return { kind: "undo" };
+  run.phase = { is: "compensating", causes: thrownBy(run) ?? [] };
+  return { kind: "compensate" };
 }
 
 export function mark(run: Run, op: string, notes: Partial<Did>): void {

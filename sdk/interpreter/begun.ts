@@ -1,6 +1,7 @@
 /**
- * Keeps the idempotency key of a step that may have begun. The key follows from the operation, so other code at that operation
- * would take it, and the step would run again with a new one. The journal cannot tell: a step begins without a commit.
+ * Keeps the idempotency key of a step that may have begun. The key follows from the operation, so other code at that
+ * operation would take it, and the step would run again with a new one. The journal cannot tell: a step begins without
+ * a commit.
  *
  * So another record says which steps may have begun, and new code must fit that record as it must fit the journal:
  *
@@ -20,22 +21,19 @@ import type { Named, OpenStep } from "./open.js";
 import type { MayHaveBegun, Origin, Run } from "./run.js";
 
 /** The position of an operation in the code, which is its name without the numbers of iterations. */
-function placeOf(op: string): string {
+function positionOf(op: string): string {
   return op.replace(/@\d+/g, "@");
 }
 
 /** How `next` in the data of a run names this step. */
 export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {
-  return `${placeOf(op)} ${is}`;
+  return `${positionOf(op)} ${is}`;
 }
 
 /** Whether the service must learn of this step before it begins. */
 export function needsRecord(run: Run, step: OpenStep): boolean {
-  const {
-    stored: { data },
-    origin,
-  } = run;
-  const { begun = [], next = [], journal } = data;
+  const { origin } = run;
+  const { begun = [], next = [], journal } = run.stored.data;
   // A task has only one step, so no other code could take its key.
   if (origin.workflow.task || (journal.length === 0 && !origin.workflow.eager)) return false;
   if (run.durable.retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op))
@@ -82,26 +80,27 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   // giving the key to another step.
   const { eager, keepsOlderWays } = run.origin.workflow;
   if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
-  const prefix = `${placeOf(op)} `;
+  const prefix = `${positionOf(op)} `;
   const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
   return labels.includes(is) ? undefined : labels[0];
 }
 
 /** Finds a step that has begun, and that the code has not asked for although it has had all its results. */
 export function unaskedStep(run: Run): { op: string; recorded: string } | undefined {
-  const {
-    mayHaveBegun: { steps },
-  } = run.code;
+  const { steps } = run.code.mayHaveBegun;
   const [step] = steps.values();
   steps.clear();
   return step && { op: step.op, recorded: "is" in step ? step.is : hiddenStep };
 }
 
-/** Whether a step may have begun in the loop around `op`, so that its iteration must not begin again under another number. */
+/**
+ * Whether a step may have begun in the loop around `op`, so that its iteration must not begin again under another
+ * number.
+ */
 export function hasBegunAround({ mayHaveBegun: known }: Origin, op: string): boolean {
-  const loop = placeOf(op).replace(/[^@]*$/, "");
-  const places = [...Array.from(known?.steps.keys() ?? [], placeOf), ...(known?.next ?? [])];
-  return places.some((place) => place.startsWith(loop));
+  const loop = positionOf(op).replace(/[^@]*$/, "");
+  const positions = [...Array.from(known?.steps.keys() ?? [], positionOf), ...(known?.next ?? [])];
+  return positions.some((position) => position.startsWith(loop));
 }
 
 const hiddenStep = "another step";

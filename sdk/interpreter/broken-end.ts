@@ -1,6 +1,6 @@
 /**
- * Ends a run that is cancelled or has timed out, and whose code is broken. Another pause would last for ever, because a run is
- * interrupted only once.
+ * Ends a run that is cancelled or has timed out, and whose code is broken. Another pause would last for ever, because a
+ * run is interrupted only once.
  *
  * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may
  * have registered a compensation, the run ends as one with a failed compensation. A retry with corrected code then
@@ -90,12 +90,13 @@ export function brokenEndOf(
   });
   const run = status === "failed" && !owes ? { forRetry: kept } : { forTimeline: kept };
   const owed = owes ? { error: shortError(cause), ...(!keepsRun && { isFinal: true as const }) } : undefined;
+  const markOfStatus = status === "cancelled" ? status : undefined;
   const answered = new Set(results.map(({ Select }) => Select));
   const { body, covered } = requestOf(
     id,
     {
       data: endOf(data, { status, result, owed, ...(keepsRun && run) }),
-      mark: owes ? "owed" : status === "cancelled" ? status : undefined,
+      mark: owes ? "owed" : markOfStatus,
       cancel: selects.filter((select) => !answered.has(select)),
       begun: [],
       add: [],

@@ -12,6 +12,7 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../runs/format/run.js";
+import { lastSelectMs } from "./earlier/replay.js";
 import { excludeOlderWorkers } from "./changes.js";
 import type { Clock, DurableState, Run } from "./run.js";
 import { begunNow, type Scope, type TurnTime } from "./scope.js";
@@ -69,9 +70,7 @@ export function timeOf(run: Run, scope: Scope): TurnTime {
 /** Gives the time with which the stored iteration of `loop` has begun, and moves the clock of the run there. */
 export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
   const frame = run.durable.loops.get(loop) as LoopFrame;
-  const finished = frame.now === undefined ? (run.notes.past?.entries ?? []) : [];
-  const fired = finished.map((entry) => (entry.op.startsWith(`${loop}@`) && readAs(entry, "wait")?.firedAt) || 0);
-  const { now = Math.max(timeOf(run, scope).now, ...fired), seen } = frame;
+  const { now = Math.max(timeOf(run, scope).now, lastSelectMs(run, loop)), seen } = frame;
   if (frame.now === undefined) run.durable.loops.set(loop, { ...frame, now });
   run.code.clock.latestMs = Math.max(run.code.clock.latestMs, now);
   return seen === undefined ? { now } : { now, seen };
@@ -94,8 +93,8 @@ export function deadlineStart(run: Run, scope: Scope): number {
 }
 
 /**
- * Moves the turn in which a run continues after a reset to the time of that repair. If the run keeps something that the code has
- * done in this turn, only its deadlines start again.
+ * Moves the turn in which a run continues after a reset to the time of that repair. If the run keeps something that the
+ * code has done in this turn, only its deadlines start again.
  */
 export function withTimeOfRepair(data: RunningData, nowMs: number): RunningData {
   const { journal, loops = {} } = data;

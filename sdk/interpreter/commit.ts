@@ -42,7 +42,7 @@ export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | 
 export interface CommitInput extends Setting {
   readonly outgoing: Outgoing;
   /** True for a checkpoint, and false for the final commit. `takeReady` decides that. */
-  readonly keepsLock: boolean;
+  readonly keepsLease: boolean;
 }
 
 export interface Commit extends Draft {
@@ -78,11 +78,9 @@ export function hasChanges(run: Run): boolean {
  * @throws SlctError `not_durable`, `too_large`
  */
 export function commitOf(run: Run, input: CommitInput): Commit {
-  const { outgoing, keepsLock } = input;
+  const { outgoing, keepsLease } = input;
   const [partialCommit] = run.commits.partialCommits;
-  const draft = partialCommit
-    ? partialCommitCommit(run, partialCommit, outgoing)
-    : lastCommit(run, outgoing, keepsLock);
+  const draft = partialCommit ? partialDraft(run, partialCommit, outgoing) : lastDraft(run, outgoing, keepsLease);
   if (showsDebt(run, draft, input)) Object.assign(draft, { mark: "owed" });
   const stored = spilledOf(run, draft, partialCommit?.data.journal ?? run.journal.entries);
   if (stored) Object.assign(draft, { spilled: stored });
@@ -95,7 +93,7 @@ export function commitOf(run: Run, input: CommitInput): Commit {
 
 /**
  * Whether the next commit would use the journal of the state or a label. A cluster may lack both: see
- * worker/earlier/journals.ts.
+ * sdk/worker/earlier/journals.ts.
  * @param labels as {@link Setting} has them
  */
 export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
@@ -157,14 +155,14 @@ function spilledOf(run: Run, { data, journal }: Draft, entries: readonly Journal
 }
 
 /** The draft of a commit that stores all remaining changes. */
-function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
+function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
   const { unstored } = run;
   const journal = run.journal.change;
   const text = textOf(run.vars);
   const effects = [...unstored.effects.values()];
   const common = {
     // No step runs after the final commit, so none must be announced.
-    begun: keepsLock ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
+    begun: keepsLease ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
     mark: markOf(run),
     ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
     published: outgoing.published,
@@ -190,10 +188,10 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
       cancel: [...unstored.cancels, ...run.selects.registered.keys()],
     };
   }
-  const add = selectsToAdd(run, keepsLock);
-  const takes = takesOf(run, add, keepsLock && startableSteps(run).length > 0);
+  const add = selectsToAdd(run, keepsLease);
+  const takes = takesOf(run, add, keepsLease && startableSteps(run).length > 0);
   return {
-    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run, add, keepsLock), takes && { takes }),
+    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run, add, keepsLease), takes && { takes }),
     ...common,
     ...(journal && { journal }),
     add,
@@ -212,9 +210,9 @@ const nextMax = 8;
  * The steps that are expected to begin right after the open waits: see begun.ts. A step that the run has had already
  * cannot come again.
  */
-function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningData, "next"> | undefined {
+function nextOf(run: Run, add: Draft["add"], keepsLease: boolean): Pick<RunningData, "next"> | undefined {
   const known = [...(run.origin.firstSteps ?? [])].filter((one) => !run.journal.get(one.slice(0, one.indexOf(" "))));
-  const waits = keepsLock
+  const waits = keepsLease
     ? []
     : [...add.map(({ ID }) => ID), ...run.selects.registered.keys()].filter((op) => run.open.has(op));
   const expected = expectedSteps(run, waits).map(firstStepOf);
@@ -223,7 +221,7 @@ function nextOf(run: Run, add: Draft["add"], keepsLock: boolean): Pick<RunningDa
 }
 
 /** The draft of a partial commit. It adds no select, and leaves the variables to the last commit. */
-function partialCommitCommit(run: Run, partialCommit: PartialCommit, outgoing: Outgoing): Draft {
+function partialDraft(run: Run, partialCommit: PartialCommit, outgoing: Outgoing): Draft {
   const before = run.stored.data;
   const { journal } = partialCommit.data;
   const keep = factsOf(before).isApart ? sharedLength(before.journal, journal) : 0;

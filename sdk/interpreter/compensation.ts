@@ -10,6 +10,7 @@ import { errorOf } from "../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../runs/format/owed.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
+import { entryAfterMark } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
 import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
@@ -19,15 +20,20 @@ import type { Scope } from "./scope.js";
 /**
  * Begins the turn of a compensation.
  * @param scope the scope in which the code has called `p.defer`
- * @param waiting what {@link putOff} has given, if the compensation continues
+ * @param waiting what {@link postponeCompensation} has given, if the compensation continues
  * @returns the wait for the mark at which the compensation is postponed, if a retry has flagged that mark
  */
-export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonly Open[]): OpenLoop | undefined {
+export function beginCompensationTurn(
+  run: Run,
+  turn: number,
+  scope: Scope,
+  waiting: readonly Open[],
+): OpenLoop | undefined {
   for (const open of waiting)
     if (run.code.stopped.delete(open.op)) run.open.add(open, run.selects.registered.has(open.op));
-  const mark = run.journal.get(owedMark(slot)) as OwedMark | undefined;
+  const mark = run.journal.get(owedMark(turn)) as OwedMark | undefined;
   run.ending.compensationTurn = {
-    number: slot,
+    number: turn,
     asked: waiting.map(({ op }) => op),
     counts: mark?.again && mark.counts,
   };
@@ -38,7 +44,7 @@ export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonl
  * Postpones the current compensation, because the replay has reached its mark.
  * @returns the operations that the compensation waits for
  */
-export function putOff(run: Run, scope: Scope): readonly Open[] {
+export function postponeCompensation(run: Run, scope: Scope): readonly Open[] {
   const { asked = [], counts = {} } = run.ending.compensationTurn ?? {};
   const waiting = asked.flatMap((op) => run.open.get(op) ?? []);
   for (const open of waiting) {
@@ -55,7 +61,7 @@ export function putOff(run: Run, scope: Scope): readonly Open[] {
  * Records that the current compensation has failed.
  * @param thrown the operations that the error has come from, as far as that is known
  */
-export function failSlot(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
+export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
   const { journal } = run;
   const { compensationTurn } = run.ending;
   const op = owedMark(compensationTurn?.number ?? 0);
@@ -65,10 +71,7 @@ export function failSlot(run: Run, scope: Scope, error: WrittenError, thrown: re
   const causes = [...failed, ...asked.filter((one) => run.open.has(one))];
   const counts = Object.fromEntries(withAncestors(scope).map(({ path, count }) => [path, count]));
   const mark: OwedMark = { op, is: "owed", did: shortError(error), causes, counts, ...nowNotes(run) };
-  const [next] = run.code.agenda;
-  // In the replay of a journal of a worker up to 0.3, the mark belongs before the entries that are still to come.
-  if (journal.get(op) === undefined)
-    appendEntry(run, mark, "derived", next?.kind === "replay" ? run.origin.data.journal[next.at] : undefined);
+  if (journal.get(op) === undefined) appendEntry(run, mark, "derived", entryAfterMark(run));
   const [cause] = failed;
   run.ending.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };
 }

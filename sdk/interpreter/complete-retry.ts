@@ -18,7 +18,8 @@ import { callsOf } from "./operations.js";
 import { brokenBy, type Origin, type Run } from "./run.js";
 
 /**
- * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency keys.
+ * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency
+ * keys.
  * @param replayed if the journal has no marks of failed compensations: the run after a whole replay, which has added
  *   them
  */
@@ -116,7 +117,10 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
  */
 const keyOwnersMax = 1000;
 
-/** A `catch` may have used the operations at which the code now does other work. The first owner of an operation keeps it. */
+/**
+ * A `catch` may have used the operations at which the code now does other work. The first owner of an operation keeps
+ * it.
+ */
 function keyOwnersOf(
   { keyOwners }: RunningData,
   dropped: readonly JournalEntry[],

@@ -1,6 +1,7 @@
 /**
  * Builds the data of an open run, as its next commit stores it.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { packRetries } from "../../runs/format/failed-steps.js";
 import { formatFor, readAs } from "../../runs/format/format.js";
 import type { SelectBody } from "../../protocol/requests.js";
@@ -16,65 +17,56 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 
 /** @param added the selects that the commit adds */
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
-  const { journal } = run;
-  const { loops, ended } = run.durable;
-  const { received } = run.durable.takeover;
-  const {
-    seed,
-    task,
-    callers,
-    input,
-    none,
-    dates,
-    timeoutMs,
-    timeoutFrom,
-    retried,
-    needs,
-    childKeys,
-    defersFrom,
-    keyOwners,
-  } = run.data;
+  const { data, journal, durable } = run;
   const { isApart } = journal;
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
-  const retries = run.durable.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
-  const isBeyondOld =
-    run.durable.needsNewWorker || run.selects.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
-  const minRelease = run.durable.excludesOlderWorkers
-    ? "0.5"
-    : (run.data.minRelease ?? (isBeyondOld ? "0.4" : undefined));
-  const format = formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined });
-  const rest: Omit<RunningData, "slct" | "process" | "version"> = {
-    seed,
-    ...(task && { task }),
-    ...(callers && { callers }),
-    input,
-    ...(none && { none }),
-    ...(dates && { dates }),
-    ...(keepsDates(run) && { keepsDates: true }),
-    ...(run.durable.hasRefusedValue && { refusedValue: true }),
-    ...(run.durable.addsCases && { addsCases: true }),
-    ...(minRelease && { minRelease }),
-    ...(timeoutMs !== undefined && { timeoutMs }),
-    ...(timeoutFrom && { timeoutFrom }),
-    ...(retried && { retried }),
-    ...(run.data.mayRepeat && { mayRepeat: true }),
-    ...(defersFrom !== undefined && { defersFrom }),
-    ...(run.durable.aborted.size > 0 && { aborted: [...run.durable.aborted.values()] }),
-    ...(run.durable.older.length > 0 && { older: run.durable.older }),
-    ...(childKeys && { childKeys }),
-    ...(keyOwners && { keyOwners }),
-    ...(needs && { needs }),
-    ...storedHeaders(run.headers),
+  const retries = durable.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
+  const format = formatFor({ isApart, isExtended: hasKeyed || (data.timeoutMs ?? data.retried) !== undefined });
+  const own = present({
+    seed: data.seed,
+    task: data.task,
+    callers: data.callers,
+    input: data.input,
+    none: data.none,
+    dates: data.dates,
+    keepsDates: keepsDates(run) || undefined,
+    refusedValue: durable.hasRefusedValue || undefined,
+    addsCases: durable.addsCases || undefined,
+    minRelease: minReleaseOf(run, retries?.moreRetries !== undefined),
+    timeoutMs: data.timeoutMs,
+    timeoutFrom: data.timeoutFrom,
+    retried: data.retried,
+    mayRepeat: data.mayRepeat,
+    defersFrom: data.defersFrom,
+    aborted: durable.aborted.size > 0 ? [...durable.aborted.values()] : undefined,
+    older: unlessEmpty(durable.older),
+    childKeys: data.childKeys,
+    keyOwners: data.keyOwners,
+    needs: data.needs,
+    headers: storedHeaders(run.headers).headers,
     turn: run.commits.turns + 1,
     journal: [...journal.entries],
-    ...(loops.size > 0 && { loops: Object.fromEntries(loops) }),
-    ...retries,
-    ...(ended.size > 0 && { ended: [...ended.values()] }),
-    ...(received.length > 0 && { received }),
-    ...(run.durable.unfinished.length > 0 && { unfinished: run.durable.unfinished }),
-    ...runNotes(run),
-  };
-  return Object.assign(format, headOf(run), rest);
+    loops: durable.loops.size > 0 ? Object.fromEntries(durable.loops) : undefined,
+  });
+  const unread = present({
+    ended: durable.ended.size > 0 ? [...durable.ended.values()] : undefined,
+    received: unlessEmpty(durable.takeover.received),
+    unfinished: unlessEmpty(durable.unfinished),
+  });
+  const begin = Object.assign(format, headOf(run), own);
+  return Object.assign(begin, retries, unread, runNotes(run));
+}
+
+/** The list, or undefined if it is empty. Empty lists are not stored. */
+export function unlessEmpty<List extends readonly unknown[]>(list: List): List | undefined {
+  return list.length > 0 ? list : undefined;
+}
+
+/** Keeps the run from workers that would replay it wrongly. docs/internals/formats.md lists the reasons. */
+function minReleaseOf({ data, durable, selects }: Run, hasMoreRetries: boolean): RunningData["minRelease"] {
+  if (durable.excludesOlderWorkers) return "0.5";
+  const hasNewForm = durable.needsNewWorker || selects.isWide || hasMoreRetries || data.childKeys !== undefined;
+  return data.minRelease ?? (hasNewForm ? "0.4" : undefined);
 }
 
 /**

@@ -11,7 +11,7 @@ import type { OpenSelect } from "./open.js";
 import type { Effect } from "./run.js";
 
 export interface Deadlock {
-  readonly kind: "circle";
+  readonly kind: "deadlock";
   readonly effect: Effect;
   readonly error: WrittenError;
 }
@@ -32,7 +32,7 @@ export function checkCalls(effects: readonly Effect[], calls: Iterable<OpenSelec
     const at = isAwaited && spawn.to ? callers.indexOf(spawn.to.id) : -1;
     if (at >= 0) {
       const chain = [...callers.slice(at), spawn.to?.id].join(" → ");
-      return { kind: "circle", effect, error: { message: `a circle of calls: ${chain}`, code: "deadlock" } };
+      return { kind: "deadlock", effect, error: { message: `a circle of calls: ${chain}`, code: "deadlock" } };
     }
     checked.push(isAwaited ? effect : { ...effect, spawn: { ...spawn, data } });
   }

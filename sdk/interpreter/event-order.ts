@@ -15,6 +15,7 @@ import { readAs } from "../../runs/format/format.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
+import { mayHaveChosenOtherCase } from "./earlier/replay.js";
 import { amendEntry, excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
 import { interruptSelect } from "./operations.js";
@@ -60,7 +61,7 @@ export function postponesTimer(run: Run, result: ResultOut): boolean {
     cases.some(({ Op, Chan }) => Op === caseOps.recv && early.includes(Chan)),
   );
   // No later event may overtake the timer.
-  if (!receivesAgain || run.code.agenda.some((task) => task.kind === "result" && !timerOf(run, task.result)))
+  if (!receivesAgain || run.code.agenda.some((item) => item.kind === "result" && !timerOf(run, item.result)))
     return false;
   run.selects.registered.delete(select.op);
   run.open.delete(select.op);
@@ -76,20 +77,17 @@ function timerOf({ open, origin }: Run, { Select, Op }: ResultOut): OpenSelect |
   return isPlain && select.choice !== "order" ? select : undefined;
 }
 
-/** Ends a select because a step or a branch among its cases has ended. A timer that has fired after that does not count. */
+/**
+ * Ends a select because a step or a branch among its cases has ended. A timer that has fired after that does not count.
+ */
 export function interruptForCase(run: Run, select: OpenSelect): boolean {
   const { op } = select;
   const result = run.selects.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
-  if (result?.Op === caseOps.time && run.open.has(op) && !mayHaveGoneOn(run)) {
+  if (result?.Op === caseOps.time && run.open.has(op) && !mayHaveChosenOtherCase(run)) {
     run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
     run.unstored.handled.add(op);
   }
   return interruptSelect(run, select);
-}
-
-/** A worker up to 0.4 may have begun a step after the other choice, without a commit. */
-function mayHaveGoneOn(run: Run): boolean {
-  return run.code.mayHaveBegun.steps.size > 0;
 }
 
 /**
@@ -102,7 +100,7 @@ export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: str
   const last = run.journal.entries.findLast((entry) => isResultOf(own, entry));
   if (last === undefined || (eventAtOf(last) ?? 0) <= dueAt) return false;
   if (last.lateFor === select.op) return true;
-  if (run.isReplay || mayHaveGoneOn(run)) return false;
+  if (run.isReplay || mayHaveChosenOtherCase(run)) return false;
   amendEntry(run, { ...last, lateFor: select.op });
   excludeOlderWorkers(run);
   return true;

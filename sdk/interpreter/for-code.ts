@@ -8,7 +8,7 @@ export { hasBegunAround } from "./begun.js";
 export { notice, type Cancellation } from "./cancellation.js";
 export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
-export { beginSlot, failSlot, putOff } from "./compensation.js";
+export { beginCompensationTurn, failCompensationTurn, postponeCompensation } from "./compensation.js";
 export { excludeOlderWorkers } from "./changes.js";
 export { keepsDates, letsValuesPass } from "./earlier/replay.js";
 export { step } from "./interpreter.js";
@@ -52,7 +52,7 @@ export {
   unbind,
   use,
   withdrawLoser,
-  type OperationAnswer as Answer,
+  type OperationAnswer,
   type Did,
   type Mismatch,
 } from "./operations.js";

@@ -20,7 +20,7 @@ export { fits } from "./partial-commits.js";
 export {
   doubtfulRefusal,
   hasThrownBug,
-  placeOf,
+  progressFingerprint,
   refusalIn,
   remedyFor,
   rescueOf,

@@ -1,6 +1,6 @@
 /**
- * Guesses the steps that follow a wait in a plain loop, where each iteration has new operations. The commit that begins the
- * wait names them in `next`, so they begin without a write (begun.ts). A step that was not guessed gets that write.
+ * Guesses the steps that follow a wait in a plain loop, where each iteration has new operations. The commit that begins
+ * the wait names them in `next`, so they begin without a write (begun.ts). A step that was not guessed gets that write.
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry } from "../../runs/format/run.js";
@@ -78,6 +78,6 @@ function shapeOf(text: string): string {
 }
 
 /** The operation that comes `distance` numbers later in the same scope. */
-function moved(op: string, places: number): string {
-  return op.replace(/\d+$/, (number) => String(Number(number) + places));
+function moved(op: string, distance: number): string {
+  return op.replace(/\d+$/, (number) => String(Number(number) + distance));
 }

@@ -35,7 +35,7 @@ export type Input =
   // ---- from the worker
   | { readonly kind: "time"; readonly nowMs: number }
   /** The state was delivered with this number of selects, of which `results` have a result. */
-  | { readonly kind: "handedOut"; readonly selects: number; readonly results: number; readonly skewMs?: number }
+  | { readonly kind: "stateDelivered"; readonly selects: number; readonly results: number; readonly skewMs?: number }
   /** Selects have fired. The run ignores the results that it has already. */
   | ({ readonly kind: "results" } & Delivery)
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
@@ -58,7 +58,7 @@ export type Input =
   /** The service has refused the end of the run for its size. This smaller entry replaces the one of its operation. */
   | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** The service has refused a partial commit, and may accept all changes in one commit. */
-  | { readonly kind: "joinPortions" }
+  | { readonly kind: "joinPartialCommits" }
   /** The worker has read a child that the run is about to cancel. With `isForeign`, another run has started it. */
   | { readonly kind: "childSeen"; readonly id: string; readonly isForeign: boolean }
   // ---- from the code
@@ -69,7 +69,7 @@ export type Input =
   | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
   /** Code in another program has checked a value, and another worker could come to another verdict. */
   | { readonly kind: "checked" }
-  /** The main function has thrown, or a thread that nobody awaits. */
+  /** The main function has thrown, or a branch that nobody awaits. */
   | { readonly kind: "threw"; readonly isMain: boolean; readonly message: string; readonly causes: readonly string[] }
   | { readonly kind: "ended"; readonly outcome: Completion }
   | { readonly kind: "broken"; readonly error: SlctError }
@@ -85,9 +85,11 @@ export function step(run: Run, input: Input): void {
     case "time":
       run.worker.clockMs = Math.round(input.nowMs);
       return;
-    case "handedOut":
+    case "stateDelivered":
       run.worker.skewMs = input.skewMs ?? 0;
-      return void Object.assign(run.selects.selectCount, { count: input.selects, delivered: input.results });
+      run.selects.selectCount.count = input.selects;
+      run.selects.selectCount.delivered = input.results;
+      return;
     case "results":
       return addResults(run, input);
     case "attemptEnded": {
@@ -143,8 +145,9 @@ export function step(run: Run, input: Input): void {
       return;
     case "keepLess":
       return run.journal.replace(input.entry);
-    case "joinPortions":
-      return void run.commits.partialCommits.splice(0);
+    case "joinPartialCommits":
+      run.commits.partialCommits.length = 0;
+      return;
   }
 }
 
@@ -156,7 +159,7 @@ export type Ready =
    * Store the commit (commit.ts). With `keepsLease` it is a checkpoint: steps run or are about to. Otherwise it is the
    * final commit: the run waits or has ended.
    */
-  | { readonly kind: "store"; readonly keepsLock: boolean }
+  | { readonly kind: "store"; readonly keepsLease: boolean }
   /** Start these attempts, then wait for the end of one that runs, or for a result. */
   | { readonly kind: "work"; readonly start: readonly DueStep[] };
 
@@ -166,15 +169,15 @@ export type Ready =
  */
 export function takeReady(run: Run, hasOutput = false): Ready {
   if (run.phase.is === "broken") return { kind: "broken", error: run.phase.error };
-  if (run.commits.partialCommits.length > 0) return { kind: "store", keepsLock: true };
+  if (run.commits.partialCommits.length > 0) return { kind: "store", keepsLease: true };
   const { awake, due } = run.open;
   // Steps that follow each other would keep the lease for ever, and only a final commit removes the selects that have
   // fired. So the run ends its lease if it needs that room.
   const yields = due.size === awake.size && (needsCommit(run) || startableSteps(run).length === 0);
-  const keepsLock = !isOver(run) && awake.size > 0 && !yields;
-  return keepsLock && !hasOutput && !mustStore(run)
+  const keepsLease = !isOver(run) && awake.size > 0 && !yields;
+  return keepsLease && !hasOutput && !mustStore(run)
     ? { kind: "work", start: takeDue(run) }
-    : { kind: "store", keepsLock };
+    : { kind: "store", keepsLease };
 }
 
 /** Whether there is something to store before a step begins, or while one runs. */

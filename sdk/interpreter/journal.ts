@@ -1,6 +1,7 @@
 /**
  * The journal of a run in memory, and its entries for the results of selects.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { SlctError } from "../values/errors.js";
@@ -16,8 +17,10 @@ const inDataMax = 2 * 1024;
 const lengths = new WeakMap<JournalEntry, number>();
 
 export function lengthOf(entry: JournalEntry): number {
-  let length = lengths.get(entry);
-  if (length === undefined) lengths.set(entry, (length = JSON.stringify(entry).length));
+  const known = lengths.get(entry);
+  if (known !== undefined) return known;
+  const { length } = JSON.stringify(entry);
+  lengths.set(entry, length);
   return length;
 }
 
@@ -51,7 +54,11 @@ export class Journal {
   /** Whether the journal is too large for `Data`. */
   get isLarge(): boolean {
     let length = 0;
-    return this.#entries.some((entry) => (length += lengthOf(entry)) > inDataMax);
+    for (const entry of this.#entries) {
+      length += lengthOf(entry);
+      if (length > inDataMax) return true;
+    }
+    return false;
   }
 
   /**
@@ -87,11 +94,8 @@ export class Journal {
 
   /** Replaces the entry of the same operation. */
   replace(entry: JournalEntry): void {
-    this.#splice(
-      this.#entries.findLastIndex(({ op }) => op === entry.op),
-      1,
-      entry,
-    );
+    const at = this.#entries.findLastIndex(({ op }) => op === entry.op);
+    this.#splice(at, 1, entry);
   }
 
   #splice(at: number, count: number, entry: JournalEntry): void {
@@ -129,16 +133,17 @@ export class Journal {
 
 /** The journal entry of a result. */
 export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut, is: string): JournalEntry {
-  return {
+  const isClosedWithError = Closed === true && typeof Data === "object" && Data !== null && "error" in Data;
+  return present({
     op: Select,
     is,
     at: At,
     case: Case,
-    ...(Data !== undefined && { data: Data }),
-    ...(!Ok && { ok: false }),
-    ...(Closed === true && { closed: true }),
-    ...(Closed === true && typeof Data === "object" && Data !== null && "error" in Data && { chan: String(Chan) }),
-  };
+    data: Data,
+    ok: Ok ? undefined : false,
+    closed: Closed || undefined,
+    chan: isClosedWithError ? String(Chan) : undefined,
+  });
 }
 
 /** The result of a journal entry. @throws SlctError `bad_answer` */

@@ -1,5 +1,6 @@
 /**
- * The labels that follow variables. The commit that stores a variable stores its label, so the journal knows nothing of them.
+ * The labels that follow variables. The commit that stores a variable stores its label, so the journal knows nothing of
+ * them.
  */
 import { isLabelValue, labelBytesMax, labelsMax, withoutMark, type Labels } from "../../protocol/labels.js";
 import type { Run } from "./run.js";

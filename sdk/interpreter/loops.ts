@@ -2,6 +2,7 @@
  * The records of `p.loop`. Only the carry, which is the state of the loop, and the entries of the current iteration are
  * kept. The end of an iteration drops everything that it has asked for.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "../../runs/format/format.js";
 import { isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { childTypesIn } from "../../runs/rules/rewind/children.js";
@@ -51,7 +52,7 @@ export function resumeLoop(run: Run, { op }: Named): void {
 export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: number, stored: Stored): void {
   const { value: carry, ...notes } = stored;
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
-  const cancelled = branch.cancellation.isUntold(branch) ? "untold" : true;
+  const cancelled = branch.cancellation.reason && (branch.cancellation.isUntold(branch) ? "untold" : true);
   const before: Partial<LoopFrame> = run.durable.loops.get(op) ?? nowNotes(run);
   const { t, spared, received, lostValues, childTypes, promises } = before;
   run.durable.loops.set(op, {
@@ -61,13 +62,7 @@ export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: numb
     ...vars,
     ...epochOf(run, scope),
     ...timeOf(run, scope),
-    ...(received && { received }),
-    ...(lostValues !== undefined && { lostValues }),
-    ...(childTypes && { childTypes }),
-    ...(promises && { promises }),
-    ...(spared && { spared }),
-    ...(t !== undefined && { t }),
-    ...(branch.cancellation.reason && { cancelled }),
+    ...present({ received, lostValues, childTypes, promises, spared, t, cancelled }),
   });
 }
 
@@ -121,7 +116,7 @@ function forgetAborted(run: Run, { path }: Scope): void {
   for (const op of aborted.keys()) if (op.startsWith(`${path}.`)) aborted.delete(op);
 }
 
-interface Remains {
+interface DroppedIteration {
   readonly dropped: readonly JournalEntry[];
   readonly spared: LoopFrame["spared"];
   /** What the iteration has received. Undefined for an object, which is never rewound. */
@@ -141,7 +136,7 @@ function dropIteration(
   run: Run,
   iteration: Scope,
   { next, frame }: { readonly next: unknown; readonly frame: LoopFrame | undefined },
-): Remains {
+): DroppedIteration {
   const inside = `${iteration.path}.`;
   // No replay reaches this iteration again, so its postponed effects must be committed now.
   releaseEffects(run, (op) => op.startsWith(inside));
@@ -218,14 +213,10 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   if (!last) forgetAborted(run, iteration);
   run.durable.loops.delete(op);
   leaveLoop(iteration.parent as Scope);
-  const complete: JournalEntry = {
-    ...entry,
-    ...(!last && values && withValues(frame ?? {}, values)),
-    ...(!last && traces),
-    ...(spared && iteration.parent?.inLoop && { spared }),
-    ...(branch.knowsOfEnd && branch.cancellation.reason && { told: true }),
-  };
-  appendEntry(run, complete, "derived");
+  if (!last) Object.assign(entry, values && withValues(frame ?? {}, values), traces);
+  if (spared && iteration.parent?.inLoop) Object.assign(entry, { spared });
+  if (branch.knowsOfEnd && branch.cancellation.reason) Object.assign(entry, { told: true });
+  appendEntry(run, entry, "derived");
 }
 
 /** Lets the code around a loop ask for operations again. */

@@ -3,8 +3,8 @@
  * take, in the same branch, waits for that place. Other branches continue. So the run waits in the same order as its
  * code did, and cannot block itself.
  *
- * Steps and selects stay open until then. The start of a child and a close take effect without a wait, so they are postponed: they
- * have no entry in the journal yet, and a replay makes them again.
+ * Steps and selects stay open until then. The start of a child and a close take effect without a wait, so they are
+ * postponed: they have no entry in the journal yet, and a replay makes them again.
  */
 import { resultChannel } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";

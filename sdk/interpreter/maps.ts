@@ -1,8 +1,8 @@
 /**
  * What a run stores of `p.map`: its concurrency for a replay, and its counts for the timeline.
  *
- * A replay must start each item at the same moment as the first time, whatever concurrency the code gives now. So the journal has
- * the concurrency at the start of the map `5`, and `5.0.40` has a change after 40 items had ended.
+ * A replay must start each item at the same moment as the first time, whatever concurrency the code gives now. So the
+ * journal has the concurrency at the start of the map `5`, and `5.0.40` has a change after 40 items had ended.
  */
 import { appendEntry } from "./append.js";
 import { requireNewWorker } from "./changes.js";

@@ -1,8 +1,8 @@
 /**
  * What a run notes for its timeline: times, workers, failed attempts, and what its journal drops.
  *
- * The notes travel in the commits that happen anyway, and a replay needs none of them. With
- * `keep: "result"` a run keeps only its parent, its children, the names of its inboxes, the steps that run, and when some selects began.
+ * The notes travel in the commits that happen anyway, and a replay needs none of them. With `keep: "result"` a run
+ * keeps only its parent, its children, the names of its inboxes, the steps that run, and when some selects began.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { hiddenSignalsOf } from "../../protocol/names.js";
@@ -52,9 +52,10 @@ export function waitNotes(run: Run, op: string): Notes {
   const notes = spanNotes(run, run.notes.openedAt.get(op));
   const { t } = notes;
   if (t === undefined || open.cases.length < 2) return notes;
-  const timers = open.cases.flatMap(({ At, After }) =>
-    typeof After === "number" ? t + After : typeof At === "number" ? At : [],
-  );
+  const timers = open.cases.flatMap(({ At, After }) => {
+    if (typeof After === "number") return t + After;
+    return typeof At === "number" ? At : [];
+  });
   return timers.length === 0 ? notes : { ...notes, due: Math.round(Math.min(...timers)) };
 }
 
@@ -95,13 +96,8 @@ function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
  */
 export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
   if (isOff(run)) return {};
-  const {
-    t,
-    ms,
-    w,
-    n,
-    tries = run.durable.retries.get(op)?.tries,
-  } = span ? (Object.assign(ownNotes(run, op), span) as Notes) : ((run.durable.ended.get(op) ?? {}) as Notes);
+  const notes: Notes = span ? Object.assign(ownNotes(run, op), span) : (run.durable.ended.get(op) ?? {});
+  const { t, ms, w, n, tries = run.durable.retries.get(op)?.tries } = notes;
   return present({ t, ms: t === undefined ? undefined : (ms ?? 0), w, n, tries });
 }
 
@@ -167,7 +163,10 @@ export function noteLeft(run: Run, { kind, op, is }: Open): void {
   if (notes.t !== undefined) notePast(run, [{ op, is, left: true, ...notes }]);
 }
 
-/** A rewind must know that this step may have had its effect, even if it never gets an entry. An object is never rewound. */
+/**
+ * A rewind must know that this step may have had its effect, even if it never gets an entry. An object is never
+ * rewound.
+ */
 export function noteAborted(run: Run, step: OpenStep): void {
   const { op, is, state } = step;
   const { origin } = run;

@@ -1,6 +1,6 @@
 /**
- * The operations of a run that have no answer yet. A run can have tens of thousands, so a commit must not go through all of
- * them: this class keeps the groups that the interpreter asks for.
+ * The operations of a run that have no answer yet. A run can have tens of thousands, so a commit must not go through
+ * all of them: this class keeps the groups that the interpreter asks for.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
@@ -173,8 +173,8 @@ export function isAtMostOnce({ policy }: OpenStep): boolean {
 }
 
 /**
- * Whether a select waits for the result of a run, at most until a fixed time. A result stays in its channel, so such a select
- * loses nothing if the service gets it late.
+ * Whether a select waits for the result of a run, at most until a fixed time. A result stays in its channel, so such a
+ * select loses nothing if the service gets it late.
  */
 export function isCall(cases: readonly CaseBody[]): boolean {
   const [first, ...others] = cases;

@@ -12,6 +12,7 @@ import { labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/for
 import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { wasLeftOpen } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
@@ -41,13 +42,13 @@ export type OperationAnswer =
 export type Did = Extract<JournalEntry, { readonly did: unknown }>;
 
 /** The operation numbers that each turn of a compensation may use for itself. No journal has so many entries. */
-const opsOfSlot = 1_000_000;
+const opsOfTurn = 1_000_000;
 
 // ---- asking
 
 /** Whether the code has to stop at its next wait. */
 export function mustStop(run: Run, scope: Scope): boolean {
-  return hasEnded(scope) && run.phase.is !== "undoing";
+  return hasEnded(scope) && run.phase.is !== "compensating";
 }
 
 /**
@@ -56,7 +57,7 @@ export function mustStop(run: Run, scope: Scope): boolean {
  * @throws SlctError `not_durable`
  */
 export function nameOperation(run: Run, scope: Scope, operation: Operation, is = labelOf(operation)): Named {
-  if (run.phase.is !== "undoing") {
+  if (run.phase.is !== "compensating") {
     const advice = "beside a loop that runs: in its body use the p it is given, beside it use p.go";
     if (scope.ended) throw new SlctError("not_durable", `${is}: the iteration or thread of this p has ended`);
     if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
@@ -64,7 +65,7 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
   // The corrected code of a compensation may ask for more operations than before its failure. Later compensations have
   // the next numbers, so it continues in a range of its own.
   if (run.ending.compensationTurn?.counts?.[scope.path] === scope.count)
-    scope.count += run.ending.compensationTurn.number * opsOfSlot;
+    scope.count += run.ending.compensationTurn.number * opsOfTurn;
   const op = nextOp(scope);
   if (isCleanup(run, scope.branch, operation)) run.ending.hasCleanedUp = true;
   run.ending.compensationTurn?.asked.push(op);
@@ -124,7 +125,12 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
  */
 export function tell({ phase }: Run, branch: Branch): void {
   const { reason } = branch.cancellation;
-  if (phase.is === "undoing" || phase.is === "legacyCompensation" || !reason || !branch.cancellation.isUntold(branch))
+  if (
+    phase.is === "compensating" ||
+    phase.is === "legacyCompensation" ||
+    !reason ||
+    !branch.cancellation.isUntold(branch)
+  )
     return;
   branch.knowsOfEnd = true;
   throw reason;
@@ -134,7 +140,7 @@ export function tell({ phase }: Run, branch: Branch): void {
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
   if (open.kind === "select" && open.cases.some(isTake)) requireNewWorker(run);
-  if (run.phase.is === "stopping" && !mayGoOn(open)) return void run.code.stopped.set(open.op, open);
+  if (run.phase.is === "stopping" && !mayContinue(open)) return void run.code.stopped.set(open.op, open);
   const stored = run.selects.registered.get(open.op);
   const hasMoreCases = open.kind === "select" && (stored ?? open.is) !== open.is && !run.journal.get(open.op);
   if (hasMoreCases) withOldTimers(run, open);
@@ -146,7 +152,7 @@ export function addOpen(run: Run, open: Open): void {
  * Whether this operation may finish before a failed run begins its compensations. Protected scopes may, and so may
  * steps that clean up.
  */
-function mayGoOn({ kind, branch: { cancellation, knowsOfEnd } }: Open): boolean {
+function mayContinue({ kind, branch: { cancellation, knowsOfEnd } }: Open): boolean {
   return cancellation.isProtected || (kind === "step" && knowsOfEnd && cancellation.reason !== undefined);
 }
 
@@ -334,13 +340,7 @@ export function withdrawReceive(run: Run, open: Open): boolean {
  * @param next the operation under which the receive would wait again
  */
 export function withdrawLoser(run: Run, open: Open, next: string): boolean {
-  const { op } = open;
-  const { registered } = run.selects;
-  const hasGoneOn =
-    registered.has(next) || run.journal.get(next) || run.durable.takeover.received.some(({ Select }) => Select === op);
-  // A worker up to 0.4 has left it open, so it may have a result that the code is to get.
-  if (run.isReplay && registered.has(op) && !hasGoneOn) return false;
-  return withdrawReceive(run, open);
+  return !wasLeftOpen(run, open.op, next) && withdrawReceive(run, open);
 }
 
 /**
@@ -403,7 +403,7 @@ export function cancelChild(run: Run, id: string): void {
 /** The run has failed: its selects are withdrawn, and its steps aborted. */
 export function stopBranches(run: Run, error: Error): void {
   for (const open of run.open.values()) {
-    if (mayGoOn(open)) continue;
+    if (mayContinue(open)) continue;
     if (open.kind === "step") abortStep(run, open, error);
     else leave(run, open);
   }

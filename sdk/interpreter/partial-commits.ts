@@ -1,5 +1,6 @@
 /**
- * Divides what the code does at once into several commits, if one would be too large: 20,000 children, or 1,000 results.
+ * Divides what the code does at once into several commits, if one would be too large: 20,000 children, or 1,000
+ * results.
  *
  * The code cannot be stopped within a turn. So whenever a commit is full, the run is noted as it is at that moment, and
  * the code continues. The worker then stores these partial commits in their order, and keeps the lease until the last
@@ -24,24 +25,26 @@ import {
  * A commit is full at this size. The service takes 1,024 items in each list, and a message to an object is two states.
  * Proxies often refuse more than 1 MiB.
  */
-const loadMax = { items: 500, weight: 256 * 1024 } as const;
+const sizeMax = { items: 500, weight: 256 * 1024 } as const;
 /** The service takes 50,000 values in a body of 256 KiB. So each JSON value weighs at least this many characters. */
 const valueWeight = 6;
 
 /** Whether the next commit has room for this value too. */
 export function fits(run: Run, value: unknown): boolean {
-  return run.commits.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= loadMax.weight;
+  return run.commits.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= sizeMax.weight;
 }
 
-export function isFull({ unstored: { size: load } }: Run): boolean {
-  return load.items >= loadMax.items || weightOf(load) >= loadMax.weight;
+export function isFull(run: Run): boolean {
+  const { size } = run.unstored;
+  return size.items >= sizeMax.items || weightOf(size) >= sizeMax.weight;
 }
 
 /** Ends the current partial commit if it is full. Call it before something is added to the changes of a run. */
 export function makeRoom(run: Run): void {
   if (run.origin.hasOneCommit || !isFull(run)) return;
-  // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
-  if (isBuiltIn(run.origin.workflow) && run.unstored.size.items < loadMax.items) return;
+  // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has
+  // refused it.
+  if (isBuiltIn(run.origin.workflow) && run.unstored.size.items < sizeMax.items) return;
   run.commits.partialCommits.push(partialCommitOf(run));
   run.unstored.size = emptyCommitSize();
 }
@@ -49,9 +52,10 @@ export function makeRoom(run: Run): void {
 /**
  * Adds a value to the size of the next commit. With `isItem`, it also takes a position in one of the commit's lists.
  */
-export function countInCommit({ unstored: { size: load } }: Run, value: unknown, isItem = false): void {
-  load.unweighed.push(value);
-  if (isItem) load.items += 1;
+export function countInCommit(run: Run, value: unknown, isItem = false): void {
+  const { size } = run.unstored;
+  size.unweighed.push(value);
+  if (isItem) size.items += 1;
 }
 
 /**
@@ -61,7 +65,7 @@ export function countInCommit({ unstored: { size: load } }: Run, value: unknown,
 export function canJoinPartialCommits(run: Run): boolean {
   const { unstored } = run;
   const items = partialCommitLists.reduce((sum, list) => sum + unstored[list].size, 0);
-  return run.commits.partialCommits.length > 0 && items <= loadMax.items;
+  return run.commits.partialCommits.length > 0 && items <= sizeMax.items;
 }
 
 /** Removes the first partial commit and its changes, because the service has stored it. */
@@ -71,9 +75,9 @@ export function dropPartialCommit(run: Run): void {
   for (const list of partialCommitLists) for (const key of partialCommit?.[list] ?? []) unstored[list].delete(key);
 }
 
-function weightOf(load: CommitSize): number {
-  for (const value of load.unweighed.splice(0)) load.weight += weigh(value);
-  return load.weight;
+function weightOf(size: CommitSize): number {
+  for (const value of size.unweighed.splice(0)) size.weight += weigh(value);
+  return size.weight;
 }
 
 function weigh(value: unknown): number {
@@ -119,10 +123,10 @@ function partialCommitOf(run: Run): PartialCommit {
  * keep them, or they would be lost.
  */
 function unreadOf(run: Run): ResultOut[] {
-  return run.code.agenda.flatMap((task) => {
-    if (task.kind !== "result") return [];
-    const { Select, Op, Ok } = task.result;
+  return run.code.agenda.flatMap((item) => {
+    if (item.kind !== "result") return [];
+    const { Select, Op, Ok } = item.result;
     const isWithdrawn = run.unstored.cancels.has(Select) && !run.unstored.handled.has(Select);
-    return Op === caseOps.recv && Ok && (isWithdrawn || run.durable.takeover.isLeft(Select)) ? [task.result] : [];
+    return Op === caseOps.recv && Ok && (isWithdrawn || run.durable.takeover.isLeft(Select)) ? [item.result] : [];
   });
 }

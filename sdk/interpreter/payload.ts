@@ -1,6 +1,6 @@
 /**
- * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the limits, so only
- * the service can tell what is too much.
+ * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the
+ * limits, so only the service can tell what is too much.
  */
 import type { Json } from "../../protocol/responses.js";
 import { stepNameIn } from "../../runs/format/operation.js";
@@ -45,7 +45,7 @@ export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text
   const size = warningSize(bytes);
   if (size === undefined) return undefined;
   const advice = `the service takes 4 MiB unless it is configured otherwise: ${sizeAdvice}`;
-  return [`run ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${size}`];
+  return [`run ${id} commits ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${size}`];
 }
 
 /** Adds to a refusal for size which part has caused it, and who has set the limit. Other errors stay as they are. */
@@ -114,7 +114,9 @@ export function fullestPart(commit: Commit): Part & { readonly values: number } 
 const storeNote = "Only inputs, results and signals can be large values, if the nodes have --values-to URL";
 const sizeAdvice = `store large values elsewhere, and keep only their names in the run. ${storeNote}`;
 
-/** Whether the service has refused a request for the JSON values in it, and not for the length of a list or for a quota. */
+/**
+ * Whether the service has refused a request for the JSON values in it, and not for the length of a list or for a quota.
+ */
 export function isAboutValues({ code, message }: SlctError): boolean {
   return code === "too_many" && /more than \d+ (values(?! outside)|members)/.test(message);
 }

@@ -1,9 +1,10 @@
 /**
  * The places that the code of a run has taken at limits.
  *
- * A replay tells which places the code holds, and `takes` in the data tells which ones the state may have. Each commit frees those
- * that only the state has. So `p.free` needs no entry in the journal, and a take that fires while it is withdrawn loses nothing.
- * After a retry or a fork only the code has them. Then the run takes them again: see lost-places.ts.
+ * A replay tells which places the code holds, and `takes` in the data tells which ones the state may have. Each commit
+ * frees those that only the state has. So `p.free` needs no entry in the journal, and a take that fires while it is
+ * withdrawn loses nothing. After a retry or a fork only the code has them. Then the run takes them again: see
+ * lost-places.ts.
  *
  * ```
  * lost → new → used → spent          a step has begun with a used place, and the rates have counted a spent one
@@ -18,6 +19,9 @@ import type { Open } from "./open.js";
 import type { HeldPlace, Run } from "./run.js";
 
 type Takes = NonNullable<RunningData["takes"]>;
+
+/** The phase of a place that the code gets, by what the data says about its take. */
+const phaseOfStored = { held: "new", spent: "spent", asked: "lost" } as const;
 
 /** The most takes that a run has not freed. Its data lists them all, including those of rates. */
 export const placesMax = 1000;
@@ -37,7 +41,7 @@ export function notePlace(run: Run, open: Open, entry: JournalEntry): void {
   const take = open.kind === "select" ? open.cases[readAs(entry, "wait")?.case ?? -1] : undefined;
   if (take === undefined || !isTake(take)) return;
   const known = isReplay ? stored.data.takes?.[open.op] : "held";
-  run.code.places.set(open.op, { take, phase: known === "held" ? "new" : known === "spent" ? known : "lost" });
+  run.code.places.set(open.op, { take, phase: phaseOfStored[known ?? "asked"] });
 }
 
 /** Lets the next commit free the place of the select `op`, if the code still holds it. */
@@ -85,8 +89,10 @@ export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: bo
   const takes: Record<string, Takes[string]> = {};
   for (const op of Object.keys(run.stored.data.takes ?? {})) if (run.open.has(op)) takes[op] = "asked";
   for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";
-  for (const [op, { phase }] of run.code.places)
-    takes[op] = phase === "lost" ? "asked" : phase === "new" && isBeforeStep ? "held" : "spent";
+  for (const [op, { phase }] of run.code.places) {
+    if (phase === "lost") takes[op] = "asked";
+    else takes[op] = phase === "new" && isBeforeStep ? "held" : "spent";
+  }
   return Object.keys(takes).length > 0 ? takes : undefined;
 }
 

@@ -41,7 +41,7 @@ export type Refusal =
    */
   | { readonly kind: "exists"; readonly make: MakeBody; readonly error: WrittenError; readonly buffer?: unknown }
   /** A call would wait for ever. The worker finds this before it sends the commit: see deadlocks.ts. */
-  | { readonly kind: "circle"; readonly effect: Effect; readonly error: WrittenError };
+  | { readonly kind: "deadlock"; readonly effect: Effect; readonly error: WrittenError };
 
 export type Remedy =
   /** Execute the code again. `taken` is the select whose result has come with the refusal. */
@@ -51,7 +51,7 @@ export type Remedy =
   /** Store the end of the run with this entry in place of a larger one. */
   | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** Store all changes in one commit. */
-  | { readonly kind: "joinPortions" }
+  | { readonly kind: "joinPartialCommits" }
   /** Send this commit, which leaves the select in the state. The next delivery drops its result. */
   | { readonly kind: "keepSelect"; readonly result: ResultOut; readonly commit: Commit }
   /** Send this commit, which does not make or close the channel. */
@@ -94,7 +94,7 @@ export function doubtfulRefusal(error: unknown): SlctError | undefined {
 }
 
 /** A fingerprint that is the same for two commits of a run if its code has got no further between them. */
-export function placeOf(run: Run): string {
+export function progressFingerprint(run: Run): string {
   return fingerprint([run.journal.entries.length, ...Array.from(run.durable.loops.values(), ({ n }) => n)].join());
 }
 
@@ -106,7 +106,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
       const lost = withoutBytes(run, refusal.largest);
       if ("run" in commit.data || "ran" in commit.data)
         return lost ? { kind: "keepLess", entry: lost } : { kind: "keepNothing" };
-      if (canJoinPartialCommits(run)) return { kind: "joinPortions" };
+      if (canJoinPartialCommits(run)) return { kind: "joinPartialCommits" };
       if (lost) return rewind(run, { ended: [...run.unstored.ended.values(), lost] });
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
@@ -139,7 +139,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
       const Close = (body.Close ?? []).filter((one) => typeof one === "string" || one.Chan !== refusal.chan);
       return { kind: "resend", commit: changed(commit, { Close }) };
     }
-    case "circle":
+    case "deadlock":
       return blame(run, (effect) => effect === refusal.effect, refusal.error);
   }
 }
@@ -162,8 +162,8 @@ function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError)
 }
 
 /**
- * The entry of a step that has just returned bytes, without them. Like a `Map`, they are then an error only if the code uses them.
- * A `workflow()` is paused instead, so that it can continue with its bytes when the nodes have a store.
+ * The entry of a step that has just returned bytes, without them. Like a `Map`, they are then an error only if the code
+ * uses them. A `workflow()` is paused instead, so that it can continue with its bytes when the nodes have a store.
  */
 function withoutBytes({ origin, journal, unstored }: Run, op: string | undefined): JournalEntry | undefined {
   if (origin.workflow.isWorkflow || op === undefined || !unstored.ended.has(op)) return undefined;

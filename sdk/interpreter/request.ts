@@ -1,5 +1,6 @@
 /**
- * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
+ * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the
+ * lock.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { replyChannelFor, replyKeyIn } from "../../runs/format/ask.js";
@@ -21,14 +22,16 @@ import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "
 import { callerEndedReason } from "../../runs/format/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../runs/format/run.js";
 import { newStates, withTake, type Spawn } from "../values/start.js";
+import { unlessEmpty } from "./data.js";
+import { withoutReferences } from "./earlier/references.js";
 import type { ChildOwner, Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";
 
 export interface Request {
   readonly body: Omit<PatchBody, "Lock" | "Hold">;
   /**
-   * A codec covers `Data`, the entries of `Journal`, and these cases and items of `Close` and `Spawn`: their whole value, or only the trace of
-   * an error in it.
+   * A codec covers `Data`, the entries of `Journal`, and these cases and items of `Close` and `Spawn`: their whole
+   * value, or only the trace of an error in it.
    */
   readonly covered: ReadonlyMap<unknown, "value" | "trace">;
 }
@@ -114,23 +117,23 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
   for (const one of add.flatMap(({ Cases }) => Cases ?? []))
     if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
   const newLabels = labels && (withMark(content.labels ?? labels, mark, setting.hasDebts) ?? content.labels);
-  const body = {
+  const ownBody = present({
     Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
-    ...("failed" in data && { Failed: true }),
-    ...(journal && { Journal: { Keep: journal.keep, Add: journal.add } }),
-    ...(vars && { Vars: vars }),
-    ...(add.length > 0 && { Add: add }),
-    ...(cancel.length > 0 && { Cancel: cancel }),
-    ...(replace.length > 0 && { Replace: replace }),
-    ...(makes.length > 0 && { Make: makes }),
-    ...(closes.length > 0 && { Close: closes }),
-    ...(states.length > 0 && { Spawn: states }),
-    ...(own.length > 0 && { Own: own }),
-    ...(disown.length > 0 && { Disown: disown.slice(0, namesMax) }),
-    ...(newLabels && { Labels: newLabels }),
-    ...(atEnd && withReply(id, content, atEnd)),
-    ...notices,
-  };
+    Failed: "failed" in data || undefined,
+    Journal: journal && { Keep: journal.keep, Add: journal.add },
+    Vars: vars,
+    Add: unlessEmpty(add),
+    Cancel: unlessEmpty(cancel),
+    Replace: unlessEmpty(replace),
+    Make: unlessEmpty(makes),
+    Close: unlessEmpty(closes),
+    Spawn: unlessEmpty(states),
+    Own: unlessEmpty(own),
+    Disown: disown.length > 0 ? disown.slice(0, namesMax) : undefined,
+    Labels: newLabels,
+    AtEnd: atEnd && withReply(id, content, atEnd),
+  });
+  const body = Object.assign(ownBody, notices);
   return { body, covered };
 }
 
@@ -142,12 +145,6 @@ export function plainRequestOf(published: Published, data?: RunningData): Reques
     ...((closes.length > 0 || data === undefined) && { Close: closes, Own: [...published.keys()] }),
   };
   return { body, covered: new Map(closes.map((close) => [close, "value"])) };
-}
-
-/** In an earlier cluster version, a wait for a result means whichever run has the ID. */
-function withoutReferences(select: SelectBody): SelectBody {
-  if (!select.Cases?.some(({ OfRun }) => OfRun !== undefined)) return select;
-  return { ...select, Cases: select.Cases.map((one) => present({ ...one, OfRun: undefined })) };
 }
 
 function withBegun(data: RunningData, begun: readonly JournalEntry[]): RunningData {
@@ -172,11 +169,11 @@ function closesOf(id: string, content: Content, covered: Map<unknown, "value" | 
 }
 
 /** If an object is terminated or deleted while it handles a message, that message gets an error. */
-function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): Pick<PatchBody, "AtEnd"> | undefined {
+function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): CloseItem[] | undefined {
   const entry = "result" in data ? undefined : data.journal.find((one) => messageIn(one, id) !== undefined);
   const Chan = entry && replyChannelOf(messageIn(entry, id));
   if (Chan === undefined || !isMessage(Chan)) return undefined;
-  return { AtEnd: [...atEnd.filter((one) => !isMessage(one.Chan)), { Chan, Value: deletedResult }] };
+  return [...atEnd.filter((one) => !isMessage(one.Chan)), { Chan, Value: deletedResult }];
 }
 
 function startedBy(

@@ -33,7 +33,7 @@ import { Takeover, type Left } from "./takeover.js";
 
 /**
  * ```
- * new → running → stopping → undoing → ended        each of them → ended, broken
+ * new → running → stopping → compensating → ended        each of them → ended, broken
  * ```
  * `causes` are the operations whose errors the code has thrown.
  */
@@ -43,7 +43,7 @@ export type Phase =
    * The code has thrown. First its other branches stop, and then its compensations execute. In `legacyCompensation` the
    * branches continue: see earlier/replay.ts.
    */
-  | { readonly is: "stopping" | "undoing" | "legacyCompensation"; readonly causes: readonly string[] }
+  | { readonly is: "stopping" | "compensating" | "legacyCompensation"; readonly causes: readonly string[] }
   | { readonly is: "ended"; readonly outcome: Completion; readonly causes: readonly string[] | undefined }
   /** Each further execution of this code would meet the same error, so nothing may be stored. */
   | {

@@ -9,7 +9,7 @@ import type { Epoch, Moment } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import type { Branch } from "./cancellation.js";
 
-/** A part of the code that numbers its own operations: the main function, a thread, or an iteration of a loop. */
+/** A part of the code that numbers its own operations: the main function, a branch, or an iteration of a loop. */
 export interface Scope {
   /** The prefix of the names of its operations. It is empty for the main function. */
   readonly path: string;

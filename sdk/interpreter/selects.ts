@@ -1,8 +1,8 @@
 /**
  * Decides which new selects go into a commit. A state has at most 1,024 selects, and a wide run waits for many more.
  *
- * The others stay in a queue until there is room. Waits on channels go first, because a sender must be able to meet them. Then
- * come the timers of failed steps, and last the waits for children, whose results are never lost.
+ * The others stay in a queue until there is room. Waits on channels go first, because a sender must be able to meet
+ * them. Then come the timers of failed steps, and last the waits for children, whose results are never lost.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { wholeSecond } from "../../runs/format/failed-steps.js";
@@ -49,11 +49,11 @@ function queuesOf(run: Run): Queues {
 type Room = Record<"retakes" | "waits" | "timers" | "calls", number>;
 
 /** How many of each queue fit into the next commit. */
-function roomOf(run: Run, queues: Queues, keepsLock: boolean): Room {
+function roomOf(run: Run, queues: Queues, keepsLease: boolean): Room {
   const { unstored } = run;
   const { timers, selectCount, isWide } = run.selects;
   const { newWaits, newCalls } = queues;
-  const stored = selectCount.count - unstored.cancels.size - (keepsLock ? 0 : selectCount.delivered);
+  const stored = selectCount.count - unstored.cancels.size - (keepsLease ? 0 : selectCount.delivered);
   const retakes = Math.max(0, Math.min(queues.retakes.length, selectsMax - stored));
   const used = stored + retakes;
   const allFit = !isWide && used + newWaits.size + timers.size + newCalls.size <= selectsMax;
@@ -87,10 +87,10 @@ export function needsCommit(run: Run): boolean {
   );
 }
 
-export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
+export function selectsToAdd(run: Run, keepsLease: boolean): SelectBody[] {
   const { timers } = run.selects;
   const queues = queuesOf(run);
-  const room = roomOf(run, queues, keepsLock);
+  const room = roomOf(run, queues, keepsLease);
   const isShort = room.timers > 0 && room.timers < timers.size;
   const due = first(isShort ? [...timers].sort(([, a], [, b]) => a.dueAt - b.dueAt) : timers, room.timers);
   const selects = [...first(queues.newWaits, room.waits), ...first(queues.newCalls, room.calls)];
@@ -101,7 +101,7 @@ export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
   ];
 }
 
-/** The new selects that a result of an earlier version, or of a thread that has stopped, may be for. */
+/** The new selects that a result of an earlier version, or of a branch that has stopped, may be for. */
 export function newSelects(run: Run): SelectBody[] {
   const { newWaits, newCalls } = run.open;
   const selects = [...newWaits, ...first(newCalls, run.durable.takeover.hasLeftSelects ? Infinity : 0)];

@@ -2,8 +2,8 @@
  * `p.since`: whether a run takes the new branch of a version, or keeps the old branch. The names here call a branch a
  * "way".
  *
- * A call has no operation and no entry, so it can be deleted later. Only the move of a run to a newer version notes something:
- * the calls that the run had passed. The move ends with its first commit, and no step begins before that.
+ * A call has no operation and no entry, so it can be deleted later. Only the move of a run to a newer version notes
+ * something: the calls that the run had passed. The move ends with its first commit, and no step begins before that.
  */
 import type { RunningData } from "../../runs/format/run.js";
 import { isOlder } from "../../protocol/serves.js";

@@ -1,8 +1,8 @@
 /**
  * Decides which values of a commit spill into the journal (runs/format/spill.ts), and where their entries go.
  *
- * The journal of the interpreter does not have these entries. They are stored before the new entries of a commit, so the end
- * of an iteration, which cuts the journal, leaves them in place.
+ * The journal of the interpreter does not have these entries. They are stored before the new entries of a commit, so
+ * the end of an iteration, which cuts the journal, leaves them in place.
  */
 import type { Json } from "../../protocol/responses.js";
 import { withFacts } from "../../runs/format/format.js";
@@ -22,17 +22,17 @@ import { lengthOf } from "./journal.js";
 /** What the journal of the state has besides the entries of the interpreter. */
 export interface Spill {
   /** The spill entries in their order, each with the number of the interpreter's entries before it. */
-  readonly placed: readonly Placed[];
+  readonly placed: readonly PositionedEntry[];
   /** The spilled values by key. A stored entry that none of them lists is no longer needed. */
-  readonly values: ReadonlyMap<string, Held>;
+  readonly values: ReadonlyMap<string, SpilledValue>;
 }
 
-interface Placed {
+interface PositionedEntry {
   readonly entry: SpillEntry;
   readonly at: number;
 }
 
-interface Held {
+interface SpilledValue {
   readonly value: Value;
   readonly entries: readonly SpillEntry[];
 }
@@ -60,7 +60,7 @@ export function withoutSpill(
 ): { data: RunningData; spill: Spill } {
   const all = data.journal.flatMap((entry, position) => (isSpillEntry(entry) ? { entry, position } : []));
   if (all.length === 0) return { data, spill: noSpill };
-  const values = Object.entries(spilled).map(([key, from]): [string, Held] => {
+  const values = Object.entries(spilled).map(([key, from]): [string, SpilledValue] => {
     const entries = all.flatMap(({ entry, position }) => (entry.of === key && position >= from ? entry : []));
     return [key, { value: valueIn(entries, key) as Value, entries }];
   });
@@ -88,7 +88,7 @@ export function hasLargeValue(parts: Parts): boolean {
  * The entries that store this value: the stored ones with a change, or one new entry. Undefined if the value stays in
  * `Data`.
  */
-function heldFor(key: string, value: Value, before: Held | undefined): Held | undefined {
+function spilledValueOf(key: string, value: Value, before: SpilledValue | undefined): SpilledValue | undefined {
   const isSame = (name: string) => value[name] === before?.value[name];
   if (before && Object.keys(before.value).every(isSame) && Object.keys(value).every(isSame)) return before;
   const { length } = JSON.stringify(value);
@@ -120,9 +120,9 @@ export function spilled<Data extends StoredData>(
   data: Data,
   { entries, keep }: { readonly entries: readonly JournalEntry[]; readonly keep: number },
 ): Spilled<Data> {
-  const values = new Map<string, Held>();
+  const values = new Map<string, SpilledValue>();
   for (const [key, value] of valuesOf(data)) {
-    const held = heldFor(key, value, before.values.get(key));
+    const held = spilledValueOf(key, value, before.values.get(key));
     if (held) values.set(key, held);
   }
   if (values.size + before.placed.length === 0)
@@ -144,13 +144,13 @@ export function spilled<Data extends StoredData>(
 }
 
 /** Cuts the journal before the earliest entry that is no longer needed, if that frees more than it writes again. */
-function cutOf(placed: readonly Placed[], needed: ReadonlySet<JournalEntry>, stored: readonly JournalEntry[]) {
+function cutOf(placed: readonly PositionedEntry[], needed: ReadonlySet<JournalEntry>, stored: readonly JournalEntry[]) {
   let cut = { placed, at: stored.length };
   let freed = 0;
   let moved = { entries: 0, length: 0 };
   const first = placed.findIndex(({ entry }) => !needed.has(entry));
   for (let n = placed.length - 1; first >= 0 && n >= first; n--) {
-    const { entry, at } = placed[n] as Placed;
+    const { entry, at } = placed[n] as PositionedEntry;
     const again = [...(needed.has(entry) ? [entry] : []), ...stored.slice(at, placed[n + 1]?.at)];
     moved = { entries: moved.entries + again.length, length: moved.length + sumOf(again) };
     if (moved.entries > movedMax.entries || moved.length > movedMax.length) break;

@@ -130,7 +130,7 @@ function resultIn(entry: JournalEntry): StepResult {
   const { result, error } = readAs(entry, "step") ?? {};
   if (result === undefined) return { thrown: readError(error) };
   const { value, none, dates, lost } = result;
-  return { value, ...(none && { none }), ...(dates && { dates }), ...(lost !== undefined && { lost }) };
+  return present({ value, none, dates, lost });
 }
 
 export interface AttemptEnd {
@@ -199,7 +199,9 @@ function pauses({ policy }: OpenStep): boolean {
   return policy.exhausted === "pause";
 }
 
-/** Whether the end of an aborted attempt tells what has come of it: it has a result, or the step has failed on purpose. */
+/**
+ * Whether the end of an aborted attempt tells what has come of it: it has a result, or the step has failed on purpose.
+ */
 function isCertain(result: StepResult): boolean {
   if ("value" in result) return true;
   const { thrown } = result;
@@ -223,8 +225,8 @@ export function wakeStep(run: Run, { op, attempts }: { op: string; attempts: num
 }
 
 /**
- * Counts an attempt whose worker died, or could not record it. The next one begins at once. It does not use up the attempts of the policy, unless
- * there is only one: such a step runs at most once.
+ * Counts an attempt whose worker died, or could not record it. The next one begins at once. It does not use up the
+ * attempts of the policy, unless there is only one: such a step runs at most once.
  * @returns the journal entry of the step if it may not be tried again
  */
 export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): JournalEntry | undefined {

@@ -58,7 +58,7 @@ export class Takeover {
   readonly #known = new Set<string>();
   #events: readonly ResultOut[];
   /** The selects of the kept values that the code had got before they returned. */
-  #givenBack: ReadonlySet<string> = new Set();
+  #returned: ReadonlySet<string> = new Set();
 
   /** @param received see {@link RunningData.received} */
   constructor(left: Left = new Map(), received: readonly ResultOut[] = []) {
@@ -88,30 +88,30 @@ export class Takeover {
     return true;
   }
 
-  /** Keeps a value that came for a thread that has stopped, or the result of its send. A channel keeps its order. */
+  /** Keeps a value that came for a branch that has stopped, or the result of its send. A channel keeps its order. */
   keep(result: ResultOut): void {
     const later = this.#events.findIndex(({ Chan, At }) => Chan === result.Chan && At > result.At);
     this.#events = this.#events.toSpliced(later < 0 ? Infinity : later, 0, result);
   }
 
   /** Keeps a value that the code had got. It came before those with the same time that the code has not got yet. */
-  giveBack(result: ResultOut): void {
+  returnValue(result: ResultOut): void {
     const isLater = ({ Chan, At, Select }: ResultOut) =>
-      Chan === result.Chan && (At > result.At || (At === result.At && !this.#givenBack.has(Select)));
+      Chan === result.Chan && (At > result.At || (At === result.At && !this.#returned.has(Select)));
     const later = this.#events.findIndex(isLater);
     this.#events = this.#events.toSpliced(later < 0 ? Infinity : later, 0, result);
     const kept = new Set(this.#events.map(({ Select }) => Select));
-    this.#givenBack = new Set([...this.#givenBack, result.Select].filter((op) => kept.has(op)));
+    this.#returned = new Set([...this.#returned, result.Select].filter((op) => kept.has(op)));
   }
 
   /** The next event that one of these new selects waits for, as its result. */
   next(selects: readonly SelectBody[]): ResultOut | undefined {
     for (const event of this.#events) {
       const left = this.#left.get(event.Select);
-      const samePlace = selects.filter(({ ID }) => ID === left?.next);
+      const samePosition = selects.filter(({ ID }) => ID === left?.next);
       // Another send to the same channel has another value.
       const others = this.#isKeptSend(event) ? selects.filter(({ ID }) => ID === event.Select) : selects;
-      for (const select of [...samePlace, ...others]) {
+      for (const select of [...samePosition, ...others]) {
         const { ID, Cases } = select;
         const at = heir(Cases ?? [], event, left?.next === ID ? left : undefined);
         if (at < 0 || isLateFor(select, event)) continue;
@@ -146,7 +146,9 @@ export class Takeover {
   }
 }
 
-/** Whether a signal was sent after a deadline of the select. Other values have no time of sending, and count as early. */
+/**
+ * Whether a signal was sent after a deadline of the select. Other values have no time of sending, and count as early.
+ */
 function isLateFor({ Choice, Cases }: SelectBody, event: ResultOut): boolean {
   const sentAt = sentAtOf(event);
   if (Choice !== "timely" || sentAt === undefined) return false;

@@ -6,8 +6,9 @@
  * | has only asked for a step, a send or a take                | returns to the run, and the next receive gets it |
  * | has begun a step, changed a variable, or waits for a timer | does not return, and the run shows it as unread  |
  *
- * A value of the second row may have been counted, or have had its effect. Another receive would repeat that.
- * Code that gets an error in place of its step can still use the value. So the value returns only if that code ends without more work.
+ * A value of the second row may have been counted, or have had its effect. Another receive would repeat that. Code that
+ * gets an error in place of its step can still use the value. So the value returns only if that code ends without more
+ * work.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -23,7 +24,10 @@ import { isBuiltIn, type HeldValue, type Run } from "./run.js";
 
 /** A receive that is more than this many operations back in its branch counts as dealt with. */
 const distanceMax = 20;
-/** Each commit repeats the unfinished signals. So a run keeps only the last ones, and only values with so many characters. */
+/**
+ * Each commit repeats the unfinished signals. So a run keeps only the last ones, and only values with so many
+ * characters.
+ */
 const unfinishedMax = 100;
 const valueLengthMax = 512;
 
@@ -44,7 +48,10 @@ export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch
   }
 }
 
-/** Whether the operation can belong to the handling of a value. A branch that waits for its next value has finished with the last. */
+/**
+ * Whether the operation can belong to the handling of a value. A branch that waits for its next value has finished with
+ * the last.
+ */
 function isWorkOn(open: Open): boolean {
   if (open.kind !== "select") return open.kind === "step";
   return open.cases.length > 0 && !open.cases.some(({ Op, Chan }) => Op === caseOps.recv && !resultOwner(Chan));
@@ -153,10 +160,10 @@ export function settleHeldValues(run: Run, ended?: string): void {
     const receive = run.journal.get(op);
     const value = receive && exchangeIn(receive);
     const branch = branchOf(op);
-    const goesOn = !isOver && [...run.open.values()].some((open) => open.op.startsWith(`${branch}.`));
-    if (receive === undefined || value === undefined || goesOn) continue;
+    const continues = !isOver && [...run.open.values()].some((open) => open.op.startsWith(`${branch}.`));
+    if (receive === undefined || value === undefined || continues) continue;
     if (use !== "begun" && hasWorkAfter(run, receive, waits)) continue;
-    if (use === "none") giveBack(run, receive, value);
+    if (use === "none") returnValue(run, receive, value);
     // A step that a timeout has aborted can still succeed.
     else if (!waits.every((one) => readAs(run.journal.get(one), "step")?.result)) keepUnfinished(run, value);
   }
@@ -170,14 +177,14 @@ export function settleUnread(run: Run, op: string, returns: boolean): void {
   const receive = run.journal.get(op);
   const value = receive && exchangeIn(receive);
   if (run.isReplay || receive === undefined || value === undefined) return;
-  if (returns) giveBack(run, receive, value);
+  if (returns) returnValue(run, receive, value);
   // A request need not be kept, because its caller learns that it has no reply.
   else if (!replyKeyIn(value.Data)) keepUnfinished(run, value);
 }
 
-function giveBack(run: Run, receive: JournalEntry, value: ResultOut): void {
+function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {
   amendEntry(run, { ...receive, returned: true });
-  run.durable.takeover.giveBack(value);
+  run.durable.takeover.returnValue(value);
   excludeOlderWorkers(run);
 }
 
@@ -194,9 +201,7 @@ function keepUnfinished(run: Run, value: ResultOut): void {
 }
 
 function warningOf(run: Run, { Chan }: ResultOut): string {
-  const {
-    origin: { id },
-  } = run;
+  const { id } = run.origin;
   const { inboxNames } = run.notes;
   const chan = String(Chan);
   const what = isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, inboxNames)}` : `a value of the channel ${chan}`;
@@ -211,19 +216,21 @@ function warningOf(run: Run, { Chan }: ResultOut): string {
  */
 export function withRevivedValues(probed: Run, data: RunningData): RunningData {
   const received = [...(data.received ?? [])];
-  const goesOn = (receive: string) =>
+  const continues = (receive: string) =>
     [...probed.open.values()].some(({ op }) => op.startsWith(`${branchOf(receive)}.`));
   const hasReturned = (receive: string) => received.some(({ Select }) => Select === receive);
-  const unfinished = data.unfinished?.filter(({ Select }) => !goesOn(Select) && !hasReturned(Select));
+  const unfinished = data.unfinished?.filter(({ Select }) => !continues(Select) && !hasReturned(Select));
   const journal = data.journal.map((entry) => {
-    if (!entry.returned || !goesOn(entry.op)) return entry;
+    if (!entry.returned || !continues(entry.op)) return entry;
     const used = { ...entry, returned: undefined };
     const value = exchangeIn(used);
     // Several values of a channel can have the same time.
     const isSame = ({ Chan, At, Data }: ResultOut) =>
       Chan === value?.Chan && At === value?.At && JSON.stringify(Data) === JSON.stringify(value.Data);
     const at = received.findIndex(isSame);
-    return at >= 0 && received.splice(at, 1) ? used : entry;
+    if (at < 0) return entry;
+    received.splice(at, 1);
+    return used;
   });
   return { ...data, journal, received, ...(unfinished && { unfinished }) };
 }

@@ -1,9 +1,10 @@
 /**
- * A bug that passes through `finally` or `catch` pauses its run only after their steps. Corrected code does not ask for those steps
- * there, so they must leave the journal, as in a retry.
+ * A bug that passes through `finally` or `catch` pauses its run only after their steps. Corrected code does not ask for
+ * those steps there, so they must leave the journal, as in a retry.
  *
- * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that differs in each branch. If the
- * code then asks for exactly the recorded operations, and ends with that very error, they were the way out of the bug.
+ * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that
+ * differs in each branch. If the code then asks for exactly the recorded operations, and ends with that very error,
+ * they were the way out of the bug.
  */
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";

@@ -5,7 +5,7 @@ import { isSlctError } from "../values/errors.js";
 import type { WorkerHistory } from "./worker-history.js";
 import type { Call, Effect, Delivery, Outcome, Report, RequestId, Settings } from "./types.js";
 
-/** The part of the session that waits for the answer of a request. */
+/** The part of the session that waits for the response of a request. */
 export interface Asker {
   responded(request: RequestId, call: Call, outcome: Outcome): void;
 }
@@ -18,7 +18,7 @@ const firstLeaseMs = 4000;
 
 export class Core {
   readonly settings: Settings;
-  readonly experience: WorkerHistory;
+  readonly history: WorkerHistory;
   readonly firstLeaseMs: number;
   /**
    * A `draining` session sends no new polls, but still takes what arrives. A `closing` one only finishes or releases
@@ -38,7 +38,7 @@ export class Core {
 
   constructor(settings: Settings, history: WorkerHistory) {
     this.settings = settings;
-    this.experience = history;
+    this.history = history;
     this.firstLeaseMs = Math.min(settings.leaseMs, firstLeaseMs);
   }
 

@@ -9,21 +9,23 @@
  * The service decides who holds a run: the worker with the current lock, which is the token of the lease. This worker
  * assumes that it holds the run until `endsAtMs`.
  *
- * | lost or late           | what follows                                                                              |
- * | ---------------------- | ----------------------------------------------------------------------------------------- |
- * | a hand-out             | Its lease runs out, or polls.ts finds and releases it. A late one is extended before use. |
- * | the answer to a store  | The client repeats the request, which takes effect once. If it gives up, the code throws, |
- * |                        | and nothing more is written, because nobody knows what the service has.                   |
- * | an extension           | It is sent again. When the lease is over, the worker asks for a new lock.                 |
- * | the lock               | Under a new one the work goes on, if nobody has stored anything and no result is unseen.  |
- * |                        | Otherwise the run is lost: its steps are aborted, and nothing is written.                 |
- * | a rescue               | The note tells the next worker to count what has begun.                                   |
- * | a note (returns.ts)    | After a lost rescue, the lease of a first attempt runs out, which tells the same.         |
- * | a pause                | The run is released with a backoff. The next worker meets the same error, and pauses it.  |
- * | a release              | The lease runs out.                                                                       |
+ * | lost or late        | what follows                                                                               |
+ * | ------------------- | ------------------------------------------------------------------------------------------ |
+ * | a delivery          | Its lease runs out, or polls.ts finds and releases it. A late one is extended before use.  |
+ * | a store's response  | The client repeats the request, which takes effect once. If it gives up, the code throws,  |
+ * |                     | and nothing more is written, because nobody knows what the service has.                    |
+ * | an extension        | It is sent again. When the lease is over, the worker asks for a new lock.                  |
+ * | the lease           | The work continues under a new one, if nobody has stored anything and no result is unseen. |
+ * |                     | Otherwise the run is lost: its steps are aborted, and nothing is written.                  |
+ * | a rescue            | The note tells the next worker to count the attempts that have begun.                      |
+ * | a note (returns.ts) | After a lost rescue, the lease of a first attempt runs out, which tells the same.          |
+ * | a pause             | The run is released with a backoff. The next worker meets the same error, and pauses it.   |
+ * | a release           | The lease runs out.                                                                        |
  *
- * Invariants: at most one store is in flight; a step starts only while no store is, and before `endsAtMs`; a run is released
- * only if the next worker will know of the steps that have begun.
+ * A rescue is the last store before the worker leaves a run with an error. It saves the results and attempts of steps.
+ *
+ * Invariants: at most one store is in flight; a step starts only while no store is, and before `endsAtMs`; a run is
+ * released only if the next worker will know of the steps that have begun.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { pauseReason, type PauseCode } from "../../runs/format/pauses.js";
@@ -68,14 +70,14 @@ type Phase =
 
 interface Store {
   readonly patch: Patch;
-  readonly keepsLock: boolean;
+  readonly keepsLease: boolean;
   once: Once;
   waitMs: number;
   /** The open request. Undefined while the store waits for a new lock. */
   request: RequestId | undefined;
   sentMs: number;
   relocks: number;
-  /** An attempt has got no answer, and may have been applied. */
+  /** An attempt has got no response, and may have been applied. */
   isUnanswered: boolean;
 }
 
@@ -83,7 +85,7 @@ type Renewal =
   | { readonly is: "extending"; readonly request: RequestId; readonly sentMs: number; readonly phase: Phase }
   | { readonly is: "relocking"; readonly request: RequestId; readonly tries: number; readonly error: unknown };
 
-/** The session, as a hand-out sees it. */
+/** The session, as a delivery sees it. */
 export interface Holdings {
   /** Whether no later delivery of the same run has arrived. */
   isCurrent(lease: Lease): boolean;
@@ -157,7 +159,8 @@ export class Lease implements Asker {
     this.#createdAt = state.CreatedAt;
     this.#index = state.Results.at(-1)?.Index ?? 0;
     this.#lock = state.Lock ?? "";
-    this.#version = this.#storedVersion = state.Version;
+    this.#version = state.Version;
+    this.#storedVersion = state.Version;
     this.#endsAtMs = this.#endOfDelivery(state);
     this.#data = state.Data;
     this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
@@ -175,7 +178,7 @@ export class Lease implements Asker {
    * runs are tried first.
    */
   decline(isSuspect = false): void {
-    this.#release(isSuspect ? this.#core.experience.backoffMs(this.id, this.#index, "suspect") : 0);
+    this.#release(isSuspect ? this.#core.history.backoffMs(this.id, this.#index, "suspect") : 0);
   }
 
   /**
@@ -202,7 +205,7 @@ export class Lease implements Asker {
 
   step(event: RunEvent): void {
     const { phase } = this;
-    const { nowMs, experience: history } = this.#core;
+    const { nowMs, history } = this.#core;
     switch (event.kind) {
       case "due":
         if (phase.is === "working") this.#enter({ is: "starting", steps: event.steps });
@@ -238,7 +241,7 @@ export class Lease implements Asker {
   /** Whether the code executes, or waits for a checkpoint. */
   get #isWorking(): boolean {
     const { phase } = this;
-    return phase.is === "working" || phase.is === "starting" || (phase.is === "storing" && phase.store.keepsLock);
+    return phase.is === "working" || phase.is === "starting" || (phase.is === "storing" && phase.store.keepsLease);
   }
 
   /** Whether the worker has not begun to give the run up. The final commit may be under way. */
@@ -250,7 +253,7 @@ export class Lease implements Asker {
   /** Whether the lease lasts long enough for what waits for it. */
   #isSafe(): boolean {
     const { phase } = this;
-    const { nowMs, settings, experience: history } = this.#core;
+    const { nowMs, settings, history } = this.#core;
     if ((phase.is !== "opening" && phase.is !== "starting") || this.#renewal?.is === "relocking") return false;
     if (this.#needsRecord) return false;
     if (this.#endsAtMs - nowMs >= settings.leaseMs * freshPart) return true;
@@ -295,21 +298,19 @@ export class Lease implements Asker {
 
   // ---- storing
 
-  #store({ patch, keepsLock, next }: Extract<RunEvent, { kind: "store" }>): void {
+  #store({ patch, keepsLease, next }: Extract<RunEvent, { kind: "store" }>): void {
     const core = this.#core;
     const { lingerMs, concurrency } = core.settings;
-    const waitMs = keepsLock || next || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
+    const waitMs = keepsLease || next || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
     // A final commit needs a key, unless it ends the run. Others may change a waiting run before a repetition arrives,
     // and the first response may hold the next delivery.
-    const once: Once = keepsLock
-      ? { by: "version", version: Math.max(this.#version, this.#storedVersion) }
-      : next === "never"
-        ? { by: "lock" }
-        : this.#newKey();
-    const store = { patch, keepsLock, once, waitMs, request: undefined, sentMs: 0, relocks: 0, isUnanswered: false };
+    let once: Once;
+    if (keepsLease) once = { by: "version", version: Math.max(this.#version, this.#storedVersion) };
+    else once = next === "never" ? { by: "lock" } : this.#newKey();
+    const store = { patch, keepsLease, once, waitMs, request: undefined, sentMs: 0, relocks: 0, isUnanswered: false };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
     // The watch can end, because the response to a final commit has the results that arrive in the meantime.
-    if (!keepsLock) this.#watch.cancel();
+    if (!keepsLease) this.#watch.cancel();
   }
 
   /** An attempt of this request has got no response, and may have been applied. The client repeats it. */
@@ -322,14 +323,14 @@ export class Lease implements Asker {
   }
 
   #sendStore(store: Store): void {
-    const { patch, keepsLock, once, waitMs } = store;
+    const { patch, keepsLease, once, waitMs } = store;
     store.sentMs = this.#core.nowMs;
     store.request = this.#core.send(this, {
       kind: "store",
       id: this.id,
       lock: this.#lock,
       patch,
-      keepsLock,
+      keepsLease,
       once,
       waitMs,
     });
@@ -340,7 +341,7 @@ export class Lease implements Asker {
     if ("response" in outcome) {
       const response = outcome.response as PutAnswerOut | StateOut;
       this.#tell({ kind: "stored" });
-      if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in response ? response : undefined });
+      if (!store.keepsLease) return this.#enter({ is: "stored", next: "Results" in response ? response : undefined });
       this.#data = store.patch.Data ?? this.#data;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(response));
       this.#storedVersion = response.Version;
@@ -469,11 +470,14 @@ export class Lease implements Asker {
     const isSeen = Results.every(({ Select }) => this.#delivered.has(Select));
     if (isExpired && isSeen && JSON.stringify(Data) === JSON.stringify(this.#data)) {
       this.#endRenewal();
-      [this.#lock, this.#version, this.#endsAtMs, this.#retryAtMs] = [Lock, Version, this.#endOfDelivery(state), 0];
+      this.#lock = Lock;
+      this.#version = Version;
+      this.#endsAtMs = this.#endOfDelivery(state);
+      this.#retryAtMs = 0;
       return "adopted";
     }
     // A final commit that is under way may have caused the later delivery. Its response will tell.
-    const isCommit = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
+    const isCommit = "store" in this.phase && !this.phase.store.keepsLease && this.phase.store.request !== undefined;
     // After each wait, a run meets its earlier delivery, which has nothing to abort. This return avoids making an
     // error, whose stack is slow.
     if (isCommit || this.phase.is === "gone") return "later";
@@ -534,7 +538,7 @@ export class Lease implements Asker {
     };
     if (!rescue || this.#isUncertain) return this.#note(leaving);
     this.#enter({ is: "rescuing", leaving });
-    const store = { patch: rescue, keepsLock: true, once: this.#newKey() };
+    const store = { patch: rescue, keepsLease: true, once: this.#newKey() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 
@@ -575,7 +579,7 @@ export class Lease implements Asker {
     // outage.
     if (!isRecorded && this.attempt === 1) return this.#enter({ is: "gone" });
     const reason = isSlctError(error, "unknown_process") ? "unknown" : "passing";
-    this.#release(isPaused || error === stopping ? 0 : core.experience.backoffMs(this.id, this.#index, reason));
+    this.#release(isPaused || error === stopping ? 0 : core.history.backoffMs(this.id, this.#index, reason));
   }
 
   #release(delayMs: number): void {
@@ -618,5 +622,6 @@ export function pauseCall(id: string, error: unknown): Call {
 function pauseCodeOf(error: unknown): PauseCode {
   if (!isSlctError(error)) return "bug";
   if (error.code === "too_large" || error.code === "too_many" || error.status === 413) return "too_large";
-  return error.code === "journal_mismatch" ? "code_changed" : error.code === "forbidden" ? "refused" : "bug";
+  if (error.code === "journal_mismatch") return "code_changed";
+  return error.code === "forbidden" ? "refused" : "bug";
 }

@@ -1,8 +1,8 @@
 /**
  * Polls for runs: one request for each name, and never for more than there are slots.
  *
- * A poll that waits holds no slot, so the worker waits for all names at once. What comes when the slots are taken is released.
- * Then that name queues for a slot, and asks without a wait: names that have work take turns.
+ * A poll that waits holds no slot, so the worker waits for all names at once. What comes when the slots are taken is
+ * released. Then that name queues for a slot, and asks without a wait: names that have work take turns.
  *
  * A stray is a run that was delivered in a response that never arrived. It would wait for the end of its lease, so the
  * worker lists its leases after such a poll, and at its stop.
@@ -134,7 +134,8 @@ export class Polls {
     }
     if ("error" in outcome) this.#contact.refused(outcome.error);
     else this.#contact.regained();
-    core.report({ kind: "polled", result: "error" in outcome ? "failed" : states.length > 0 ? "work" : "none" });
+    const found = states.length > 0 ? "work" : "none";
+    core.report({ kind: "polled", result: "error" in outcome ? "failed" : found });
     poll.isBusy = false;
     poll.hasFound = states.length > 0;
     poll.wanted = nextWanted(poll.wanted, states.length, call.max);

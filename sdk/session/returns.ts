@@ -2,6 +2,7 @@
  * What a worker notes when it releases a run because of an error. The note goes into the details of the lease, so that
  * nodes can show it at once, even with a codec, and the next worker gets it. The next final commit removes it.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Returned } from "../../runs/format/run.js";
 import { shortened } from "../../runs/format/shorten.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
@@ -30,19 +31,25 @@ export function noteOf(before: Returned | undefined, leaving: Leaving): Returned
   const message = wellFormed(shortened(firstLineOf(error), messageLengthMax));
   const isSame = commit === undefined ? before?.message === message : before?.commit === commit;
   const { Op: op, Version: lacking } = isSlctError(error, "unknown_process") ? error.details : {};
-  const note: Returned = {
-    code: typeof op === "string" ? "code_changed" : lacking === undefined ? "given_back" : "no_version",
+  const refusalsBefore = isSame ? (before?.refusals ?? 0) : 0;
+  const codeWithoutOp = lacking === undefined ? "given_back" : "no_version";
+  const note: Returned = present({
+    code: typeof op === "string" ? "code_changed" : codeWithoutOp,
     message,
     since: before && isSame ? before.since : Math.floor(nowMs),
-    ...(typeof op === "string" && { op }),
-    ...(commit !== undefined && { commit, refusals: (isSame ? (before?.refusals ?? 0) : 0) + 1 }),
-    ...((!isRecorded || before?.lostAttempts) && { lostAttempts: true }),
-    ...((leaving.attempt > 1 || before?.workerDied) && { workerDied: true }),
-  };
+    op: typeof op === "string" ? op : undefined,
+    commit,
+    refusals: commit === undefined ? undefined : refusalsBefore + 1,
+    lostAttempts: !isRecorded || before?.lostAttempts,
+    workerDied: leaving.attempt > 1 || before?.workerDied,
+  });
   return before && JSON.stringify(before) === JSON.stringify(note) ? before : note;
 }
 
-/** The error with which the run is paused, if its commit is refused every time although the service takes other requests. */
+/**
+ * The error with which the run is paused, if its commit is refused every time although the service takes other
+ * requests.
+ */
 export function lastingRefusal(note: Returned, { nowMs, isRecorded }: Leaving): SlctError | undefined {
   const { refusals = 0, since, message } = note;
   if (refusals < refusalsMax.count || (isRecorded && nowMs - since < refusalsMax.ms)) return undefined;

@@ -1,8 +1,10 @@
 /**
- * One worker as a pure machine: `step` takes an event, and `takeReady` gives the effects. worker/driver.ts performs them.
+ * One worker as a pure machine: `step` takes an event, and `takeReady` gives the effects. worker/driver.ts performs
+ * them.
  *
- * This file routes events, admits the runs that arrive, and stops. lease.ts has the life of one run, polls.ts gets new ones, and
- * contact.ts notices a service that is away. After each event, every part that it has touched sends what is due.
+ * This file routes events, admits the runs that arrive, and stops. lease.ts has the life of one run, polls.ts gets new
+ * ones, and contact.ts notices a service that is away. After each event, every part that it has touched sends what is
+ * due.
  *
  * Invariant: each run that arrives is committed, released, reported as left, or replaced by a later delivery.
  */
@@ -28,7 +30,7 @@ export class Session implements Holdings, Arrivals {
   readonly #contact: Contact;
   readonly #polls: Polls;
   readonly #held = new Map<Delivery, Lease>();
-  /** The latest hand-out of each run. An earlier one stays in `#held` only until it has left. */
+  /** The latest delivery of each run. An earlier one stays in `#held` only until it has left. */
   readonly #current = new Map<string, Lease>();
   /** The deliveries that wait for a slot. They get free slots before polls do. */
   readonly #queued = new Set<Lease>();
@@ -79,11 +81,12 @@ export class Session implements Holdings, Arrivals {
       case "stop":
         this.#overMs = Math.min(this.#overMs, core.nowMs + (event.graceMs ?? core.settings.graceMs));
         if (core.isStopping) return;
-        [core.mode, this.#stoppedMs] = ["draining", core.nowMs];
+        core.mode = "draining";
+        this.#stoppedMs = core.nowMs;
         return this.#touch(this.#queued);
       case "time":
         return this.#touch(this.#held.values());
-      case "answered": {
+      case "responded": {
         const open = core.requests.get(event.request);
         core.requests.delete(event.request);
         open?.asker?.responded(event.request, open.call, event.outcome);
@@ -132,8 +135,8 @@ export class Session implements Holdings, Arrivals {
   }
 
   /**
-   * When a worker dies, each run that it held loses an attempt, and any of them may be the cause. The more often a run was
-   * lost, the fewer of its kind run together. In the end the cause runs alone, and costs no other run its attempts.
+   * When a worker dies, each run that it held loses an attempt, and any of them may be the cause. The more often a run
+   * was lost, the fewer of its kind run together. In the end the cause runs alone, and costs no other run its attempts.
    */
   #isSuspect(next: Lease): boolean {
     const { nowMs, running, settings } = this.#core;
@@ -165,7 +168,10 @@ export class Session implements Holdings, Arrivals {
     this.#touched.clear();
     dueMs = Math.min(dueMs, this.#polls.advance(), this.#contact.advance());
     const isOver = (core.mode === "closing" || core.mode === "called") && this.#held.size + core.requests.size === 0;
-    if (isOver) [core.mode, dueMs] = ["stopped", Infinity];
+    if (isOver) {
+      core.mode = "stopped";
+      dueMs = Infinity;
+    }
     if (isOver || isAwake || dueMs < this.#wakeMs) {
       this.#wakeMs = dueMs;
       core.effects.push({ kind: "wake", afterMs: Math.ceil(dueMs - core.nowMs) });

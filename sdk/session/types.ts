@@ -42,13 +42,13 @@ export type RunEvent =
   | { readonly kind: "heartbeat"; readonly op: string; readonly details: Json }
   /** A step waits for the results that have come: see `Watch.look`. The session replies with `looked`. */
   | { readonly kind: "look"; readonly isForced: boolean }
-  /** The code has got these results, which came after the hand-out. */
+  /** The code has got these results, which came after the delivery. */
   | { readonly kind: "delivered"; readonly selects: readonly string[] }
   /**
    * Store this change. The session replies with `stored` or `refused`. `next` is `never` if the change ends the run, so
    * that no result can follow.
    */
-  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "never" }
+  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLease: boolean; readonly next?: "never" }
   | { readonly kind: "closed" }
   | ({ readonly kind: "threw"; readonly error: unknown } & Unsaved);
 
@@ -82,7 +82,7 @@ export type Event =
   | { readonly kind: "taken"; readonly state: StateOut }
   /** The service has called with a run. The session stops when it has finished with that run. */
   | { readonly kind: "called"; readonly state: StateOut }
-  | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }
+  | { readonly kind: "responded"; readonly request: RequestId; readonly outcome: Outcome }
   /**
    * The request continues. With `unanswered`, an attempt may have been applied without a response. With `unreachable`,
    * all nodes have failed.
@@ -94,7 +94,7 @@ export type Event =
 
 export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
   | { readonly kind: "poll"; readonly name: string; readonly max: number; readonly leaseMs: number }
-  | ({ readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly once: Once } & Locked)
+  | ({ readonly kind: "store"; readonly patch: Patch; readonly keepsLease: boolean; readonly once: Once } & Locked)
   | ({ readonly kind: "extend"; readonly details: Json | undefined } & Locked)
   | ({ readonly kind: "release"; readonly delayMs: number } & Locked)
   | { readonly kind: "lock"; readonly id: string }
@@ -131,7 +131,7 @@ export type RunEffect =
   | { readonly kind: "looked" }
   /** The run must abort its steps, and reply with `threw`. */
   | { readonly kind: "abort"; readonly error: unknown }
-  /** The session has forgotten the hand-out. */
+  /** The session has forgotten the delivery. */
   | { readonly kind: "forget" };
 
 export type Effect =

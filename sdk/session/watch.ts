@@ -52,11 +52,14 @@ export class Watch {
     return this.#isLooking;
   }
 
-  /** Reads the state at once. Unless it is forced, it does so only if a checkpoint has shown that the state has changed. */
+  /**
+   * Reads the state at once. Unless it is forced, it does so only if a checkpoint has shown that the state has changed.
+   */
   look(isForced: boolean): void {
     if (!isForced && !this.#isBehind) return;
     this.cancel();
-    this.#isBehind = this.#isChanged = false;
+    this.#isBehind = false;
+    this.#isChanged = false;
     this.#isLooking = true;
     this.#request = this.#core.send(this.#asker, { kind: "watch", id: this.#id });
   }
@@ -85,7 +88,10 @@ export class Watch {
   }
 
   checkpointed(version: number): void {
-    if (version !== this.#version + 1) this.#isBehind = this.#isChanged = true;
+    if (version !== this.#version + 1) {
+      this.#isBehind = true;
+      this.#isChanged = true;
+    }
     this.#version = version;
   }
 

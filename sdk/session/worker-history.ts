@@ -1,6 +1,6 @@
 /**
- * What a program learns from its runs, also across sessions: which steps are quick, which ones follow a wait, and how long a run that it could
- * not use should wait before it is offered again.
+ * What a program learns from its runs, also across sessions: which steps are quick, which ones follow a wait, and how
+ * long a run that it could not use should wait before it is offered again.
  */
 import { hashOf } from "../../protocol/frozen/fingerprint.js";
 

@@ -22,7 +22,7 @@ import {
   mustStore,
   needsRecord,
   outcomeOf,
-  placeOf,
+  progressFingerprint,
   plainRequestOf,
   refusalIn,
   remedyFor,
@@ -55,7 +55,7 @@ import type { Runner } from "../workflow/runner.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
-import { admission, hasTakes } from "./take-limits.js";
+import { admission } from "./take-limits.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
 import { dropWayOut, endIfInterrupted, isBreak, storedWreck } from "./broken.js";
 import { pauseIfExhausted } from "./exhaustion.js";
@@ -74,7 +74,8 @@ import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import { completeRewind, isRefusedRewind } from "./rewinding.js";
 import type { Runtime } from "./runtime.js";
-import { hasJournals } from "./journals.js";
+import { hasJournals } from "./earlier/journals.js";
+import { hasTakes, holdNeedsUpgrade } from "./earlier/takes.js";
 
 /**
  * Executes a run that was delivered to this worker.
@@ -190,11 +191,12 @@ class Activation {
   }
 
   async run(skewMs: number): Promise<void> {
-    const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
+    const attempt = this.#state.Attempt ?? 1;
+    this.#runner.instance.attempt = attempt;
     const { Selects, Results, LastDetails } = this.#state;
     const returned = returnedIn(LastDetails);
     const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
-    step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length, skewMs });
+    step(this.#runner.run, { kind: "stateDelivered", selects: Selects.length, results: Results.length, skewMs });
     try {
       const results = await readResults(this.#runtime.codingFor(this.#lease), Results);
       await this.#runner.deliver(results, { isDelivered: true, isRepeated: attempt > 1 || why !== undefined, why });
@@ -209,14 +211,14 @@ class Activation {
         hasWorked = ready.kind === "work";
         if (ready.kind === "broken") throw leftFor(ready.error, this.#runner.run, this.#state, this.#runtime);
         if (ready.kind === "work") await this.#work(ready.start);
-        else if ((await this.#store(ready.keepsLock)) && !ready.keepsLock) return await this.#leave();
+        else if ((await this.#store(ready.keepsLease)) && !ready.keepsLease) return await this.#leave();
       }
     } catch (error) {
       this.#abortSteps();
       this.#runner.close();
       if (isSlctError(error, "lock_error", "not_found")) throw error;
       if (isBreak(error) && (await this.#endIfInterrupted(error))) return;
-      this.#lease.remains = { ...this.#lease.remains, rescue: await this.#rescue(error).catch(() => null) };
+      this.#lease.unsaved = { ...this.#lease.unsaved, rescue: await this.#rescue(error).catch(() => null) };
       throw this.#withPlace(error);
     } finally {
       this.#abortSteps();
@@ -300,8 +302,8 @@ class Activation {
     }
     this.#notices.begun();
     if (isOver(runner.run) || mustStore(runner.run)) return;
-    // All that has arrived shares the next commit, as far as it fits. A result may cancel the run, and a step that the code has
-    // asked for before that begins all the same.
+    // All that has arrived shares the next commit, as far as it fits. A result may cancel the run, and a step that the
+    // code has asked for before that begins all the same.
     const isWanted = (one: Arrival) => {
       if (isOver(runner.run) || this.#outbox.isFull) return false;
       if (typeof one === "function") return true;
@@ -329,7 +331,7 @@ class Activation {
 
   #stepOf(step: OpenStep): Step {
     const { run } = this.#runner;
-    const { codecs, experience: history } = this.#runtime;
+    const { codecs, history } = this.#runtime;
     const isUnrecorded = needsRecord(run, step);
     if (isUnrecorded) history.beganFirst(run.origin.workflow, firstStepOf(step));
     return {
@@ -355,8 +357,7 @@ class Activation {
       () => controller.signal.aborted || this.#steps.get(step.op) !== controller,
     );
     const hold = (ms: number, limit: string | undefined) => {
-      if (hasTakes(this.#state, this.#lease) === false)
-        return this.#runtime.warn("a step can hold a queue only in cluster version 3. Upgrade all nodes");
+      if (hasTakes(this.#state, this.#lease) === false) return this.#runtime.warn(holdNeedsUpgrade);
       this.#notices.hold(this.#runner.run, step.op, ms, limit);
       this.#lease.wake();
     };
@@ -380,18 +381,18 @@ class Activation {
   }
 
   /** @returns false if the service has refused the commit, and the run has another one to offer */
-  async #store(keepsLock: boolean): Promise<boolean> {
+  async #store(keepsLease: boolean): Promise<boolean> {
     const { run } = this.#runner;
     if (run.unstored.bound.size > 0) await spareForeignChildren(run, this.#lease, this.#runtime);
-    if (!keepsLock && !isOver(run)) await pauseIfExhausted(run, this.#state, this.#lease, this.#runtime);
-    const outgoing = this.#outgoing(keepsLock);
-    const isOnlyValues = keepsLock && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
+    if (!keepsLease && !isOver(run)) await pauseIfExhausted(run, this.#state, this.#lease, this.#runtime);
+    const outgoing = this.#outgoing(keepsLease);
+    const isOnlyValues = keepsLease && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
     if (wantsJournals(run, this.#labels)) await this.#askForJournals();
-    const notices = this.#notices.due(keepsLock);
+    const notices = this.#notices.due(keepsLease);
     const input = {
       outgoing,
-      keepsLock,
+      keepsLease,
       notices,
       labels: this.#labels,
       ownedChildren: run.code.ownedChildren,
@@ -399,7 +400,7 @@ class Activation {
     };
     const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#lease, this.#runtime), input));
     for (const warning of commit.skipped ?? []) this.#runtime.warn(warning);
-    if (!(await this.#send(commit, keepsLock))) {
+    if (!(await this.#send(commit, keepsLease))) {
       this.#pacer.hurry();
       return false;
     }
@@ -419,15 +420,19 @@ class Activation {
     step(this.#runner.run, { kind: "hasJournals" });
   }
 
-  #outgoing(keepsLock: boolean): Delivery {
+  #outgoing(keepsLease: boolean): Delivery {
     const { open } = this.#runner.run;
     this.#pacer.taken();
-    return this.#outbox.outgoing(this.#state.ID, (op) =>
-      !open.has(op) ? "ended" : keepsLock && this.#steps.has(op) ? "running" : "waiting",
-    );
+    return this.#outbox.outgoing(this.#state.ID, (op) => {
+      if (!open.has(op)) return "ended";
+      return keepsLease && this.#steps.has(op) ? "running" : "waiting";
+    });
   }
 
-  /** Stores published values and nothing else. @returns false if the service has refused them: a commit has the remedies */
+  /**
+   * Stores published values and nothing else.
+   * @returns false if the service has refused them: a commit has the remedies
+   */
   async #sendValues(outgoing: Delivery): Promise<boolean> {
     try {
       const { patch } = await patchOf(plainRequestOf(outgoing.published), this.#coding);
@@ -441,15 +446,15 @@ class Activation {
   }
 
   /** Sends a commit until the service has it, or a remedy has changed the run. */
-  async #send(commit: Commit, keepsLock: boolean): Promise<boolean> {
-    const refusal = commit.deadlock ?? (await this.#request(commit, keepsLock));
+  async #send(commit: Commit, keepsLease: boolean): Promise<boolean> {
+    const refusal = commit.deadlock ?? (await this.#request(commit, keepsLease));
     if (refusal === undefined) return true;
     const next = await this.#apply(remedyFor(this.#runner.run, commit, refusal));
-    return next !== undefined && this.#send(next, keepsLock);
+    return next !== undefined && this.#send(next, keepsLease);
   }
 
   /** @returns why the service has refused the commit. @throws an error that is no refusal */
-  async #request(commit: Commit, keepsLock: boolean): Promise<Refusal | undefined> {
+  async #request(commit: Commit, keepsLease: boolean): Promise<Refusal | undefined> {
     let patch: Patch = commit.request.body;
     try {
       const written = await patchOf(commit.request, this.#coding);
@@ -457,7 +462,7 @@ class Activation {
       if (written.needsNewWorker) step(this.#runner.run, { kind: "hasNewForm" });
       const warning = sizeWarning(this.#state.ID, { commit, patch });
       if (warning) this.#runtime.warn(...warning);
-      await ("result" in commit.data && !keepsLock ? this.#lease.end(patch) : this.#lease.store(patch, keepsLock));
+      await ("result" in commit.data && !keepsLease ? this.#lease.end(patch) : this.#lease.store(patch, keepsLease));
       return undefined;
     } catch (thrown) {
       const error = explained(thrown, { commit, patch });
@@ -466,7 +471,7 @@ class Activation {
       if (refusal) return this.#completed(refusal);
       const doubtful = doubtfulRefusal(error);
       // The session counts how often the same commit meets an error that may pass.
-      if (doubtful) this.#lease.remains = { commit: placeOf(this.#runner.run) };
+      if (doubtful) this.#lease.unsaved = { commit: progressFingerprint(this.#runner.run) };
       throw doubtful ?? error;
     }
   }
@@ -489,7 +494,7 @@ class Activation {
         throw remedy.error;
       case "keepNothing":
       case "keepLess":
-      case "joinPortions":
+      case "joinPartialCommits":
         return void step(this.#runner.run, remedy);
       case "rewind":
         if (remedy.taken) this.#lease.send({ kind: "delivered", selects: [remedy.taken] });
@@ -508,16 +513,16 @@ class Activation {
     const { client, subject } = this.#lease;
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
-    if (outcome) this.#runner.close();
-    if (outcome)
-      this.#runtime.reports.ended(subject, {
-        outcome,
-        hasFailed: hasFailed(run),
-        owed: run.ending.owed && { ...run.ending.owed, ...(run.ending.keeps !== "all" && { isFinal: true }) },
-      });
-    else this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
+    if (outcome === undefined) return this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
+    this.#runner.close();
+    this.#runtime.reports.ended(subject, {
+      outcome,
+      hasFailed: hasFailed(run),
+      owed: run.ending.owed && { ...run.ending.owed, ...(run.ending.keeps !== "all" && { isFinal: true }) },
+    });
+
     // The SDK's own workflows have no inboxes, so they cannot have unread signals.
-    if (outcome && !isBuiltIn(run.origin.workflow))
+    if (!isBuiltIn(run.origin.workflow))
       await this.#runtime.unread.report(
         { subject, hasInbox: instance.hasInbox, received: run.durable.takeover.received, names: run.notes.inboxNames },
         client,

@@ -25,7 +25,7 @@ export class Callback {
   };
 
   /** The body of the response: the whole state, as in a PUT. */
-  answer(): PutBody {
+  response(): PutBody {
     const { Selects, Vars, Callback } = this.#state;
     const last = this.#patches.at(-1);
     const all = <T>(list: (patch: Patch) => readonly T[] | null | undefined) =>

@@ -15,6 +15,7 @@ import type { AnyProcess } from "../workflow/definition.js";
 import { isSlctError } from "../values/errors.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { optionsOf } from "../values/start.js";
+import { waitsForUpgrade } from "./earlier/takes.js";
 import type { Runnable } from "./registry.js";
 
 type Warn = (message: string) => void;
@@ -79,7 +80,9 @@ export class Declarations {
     return this.#overruling.length > 0;
   }
 
-  /** The stored definition that overrules this one. It is read again each time, because a stop can end at any moment. */
+  /**
+   * The stored definition that overrules this one. It is read again each time, because a stop can end at any moment.
+   */
   async overruling(client: Client | undefined, name: Named): Promise<DefinitionOut | undefined> {
     const known = this.#overruling.find((one) => isFor(one, name));
     const access = client && accessOf(client);
@@ -186,16 +189,12 @@ function withStrictest(all: readonly DefinitionOut[], warn: Warn): DefinitionOut
   return all.map((one) => (highest.includes(one) ? { ...one, Limits: limitsIn(one).map(lowered) } : one));
 }
 
-export function waitsForUpgrade(names: readonly string[]): string {
-  return (
-    `the limits of ${names.join(", ")} need cluster version 3, so this worker leaves their new runs to workers of 0.3.0. ` +
-    "Upgrade all nodes, and start them without --cluster-version-max"
-  );
-}
-
 /** The pause after a declaration that has failed, or that must wait for the end of newer workers. */
 const pauseMs = 5000;
-/** A new cluster needs a moment to reach its version. A worker with limits asks again after these pauses, and then warns. */
+/**
+ * A new cluster needs a moment to reach its version. A worker with limits asks again after these pauses, and then
+ * warns.
+ */
 const risingMs = [100, 400, 1500];
 
 export interface Declaring {
@@ -217,33 +216,34 @@ export function startDeclaring(
   const hasLimits = declarations.limited.length > 0;
   const pauses = declarations.hasOptions ? [...risingMs] : [];
   let begin = (): void => undefined;
-  let cancel = (): void => undefined;
+  let cancelRetry = (): void => undefined;
   let awaitsVersion = false;
   /** The restore that the cluster reported when it stored the definitions. A later restore may have removed them. */
   let declaredIn: { readonly restore: string | undefined } | undefined;
-  const repeatAfter = (ms: number) => {
-    if (!signal.aborted) cancel = clock.after(ms, attempt);
+  const retryAfter = (ms: number) => {
+    if (signal.aborted) return;
+    cancelRetry = clock.after(ms, attempt);
   };
   const declare = async () => {
     if (await declarations.declare(client, { signal, onRetry: begin, worker })) {
       declaredIn = { restore: restoreOf(client) };
       // The worker keeps declaring: if the newer workers disappear, this is a rollback, and its limits must count.
-      if (declarations.isOld) repeatAfter(pauseMs);
+      if (declarations.isOld) retryAfter(pauseMs);
       return begin();
     }
     const ms = pauses.shift();
-    if (ms !== undefined) return repeatAfter(ms);
+    if (ms !== undefined) return retryAfter(ms);
     if (hasLimits) warn(waitsForUpgrade(declarations.limited));
     awaitsVersion = true;
     begin();
   };
   const attempt = () => {
-    cancel();
+    cancelRetry();
     awaitsVersion = false;
     declaredIn = undefined;
     declare().catch(() => {
       begin();
-      return repeatAfter(pauseMs);
+      retryAfter(pauseMs);
     });
   };
   queueMicrotask(attempt);
@@ -256,7 +256,7 @@ export function startDeclaring(
     },
     stop: () => {
       controller.abort();
-      return cancel();
+      cancelRetry();
     },
   };
 }

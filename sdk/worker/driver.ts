@@ -1,5 +1,6 @@
 /**
- * Performs the effects of a session, and turns each outcome into an event. It has the worker's one timer, and decides nothing.
+ * Performs the effects of a session, and turns each outcome into an event. It has the worker's one timer, and decides
+ * nothing.
  */
 import type { StateOut } from "../../protocol/responses.js";
 import { withoutPlaces } from "../../runs/format/trace.js";
@@ -29,7 +30,7 @@ import type { Runtime } from "./runtime.js";
 /**
  * Requests are aborted with this one error, because the default reason is a new error with a stack that nobody reads.
  */
-const cancelled = new Error("the answer is no longer needed");
+const cancelled = new Error("the response is no longer needed");
 const halted = new SlctError("lock_error", "the worker has halted");
 
 /** What a worker for code in another program adds. */
@@ -50,7 +51,7 @@ export class Driver {
   readonly #requests = new Map<RequestId, AbortController>();
   /** Making a signal takes about 2 % of the time of a step, so requests reuse these controllers. */
   readonly #spare: AbortController[] = [];
-  readonly #holders = new Map<Delivery, LeaseHandle>();
+  readonly #leases = new Map<Delivery, LeaseHandle>();
   readonly #hooks: DriverHooks | undefined;
   #isPerforming = false;
   #isHalted = false;
@@ -66,7 +67,7 @@ export class Driver {
     hooks?: DriverHooks,
   ) {
     this.#hooks = hooks;
-    this.#session = new Session(settings, runtime.experience);
+    this.#session = new Session(settings, runtime.history);
     this.#runtime = runtime;
     this.#service = service;
     this.#client = client;
@@ -86,7 +87,7 @@ export class Driver {
     this.#isHalted = true;
     this.#cancelTimer?.();
     for (const request of this.#requests.values()) request.abort(cancelled);
-    for (const lease of this.#holders.values()) lease.take({ kind: "abort", error: halted });
+    for (const lease of this.#leases.values()) lease.take({ kind: "abort", error: halted });
   }
 
   step(event: Event): void {
@@ -113,7 +114,7 @@ export class Driver {
       case "run": {
         const { delivery, effect: own } = effect;
         if (own.kind === "open") return this.#open(delivery, own.state);
-        return own.kind === "forget" ? void this.#holders.delete(delivery) : this.#holders.get(delivery)?.take(own);
+        return own.kind === "forget" ? void this.#leases.delete(delivery) : this.#leases.get(delivery)?.take(own);
       }
       case "wake": {
         const wake = () => this.step({ kind: "time" });
@@ -149,7 +150,7 @@ export class Driver {
     }
     this.#requests.delete(request);
     if (!controller.signal.aborted) this.#spare.push(controller);
-    this.step({ kind: "answered", request, outcome });
+    this.step({ kind: "responded", request, outcome });
   }
 
   /**
@@ -164,10 +165,10 @@ export class Driver {
   #open(delivery: Delivery, state: StateOut): void {
     const send = (event: RunEvent) => this.step({ kind: "run", delivery, event });
     const lease = new LeaseHandle(state, this.#client, send);
-    this.#holders.set(delivery, lease);
+    this.#leases.set(delivery, lease);
     activate(this.#hooks?.opening(state) ?? state, lease, this.#runtime).then(
       () => send({ kind: "closed" }),
-      (error: unknown) => send({ kind: "threw", error, ...lease.remains }),
+      (error: unknown) => send({ kind: "threw", error, ...lease.unsaved }),
     );
   }
 
@@ -186,7 +187,7 @@ export class Driver {
       case "left": {
         const { how, id, delivery = 0, error } = report;
         this.#left = { error };
-        return reports.left(how, this.#holders.get(delivery)?.subject ?? subjectOf(id), error);
+        return reports.left(how, this.#leases.get(delivery)?.subject ?? subjectOf(id), error);
       }
     }
   }

@@ -1,6 +1,6 @@
 /**
- * A child with a key from the code may have existed before the call. If another run has started it, it belongs to that run, and
- * does not end with a scope or a map of this one.
+ * A child with a key from the code may have existed before the call. If another run has started it, it belongs to that
+ * run, and does not end with a scope or a map of this one.
  */
 import { namedToCancel, step, type Run } from "../interpreter/for-worker.js";
 import { isRunData } from "../../runs/format/format.js";

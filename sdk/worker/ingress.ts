@@ -67,7 +67,7 @@ export function ingress(options: IngressOptions): Handler {
       const url = new URL(request.url);
       const waitMs = waitOf(request, url, options.wait ?? defaultWait);
       if (request.method === "GET") return await respond(client, find(options, url, undefined), waitMs, request.signal);
-      if (request.method !== "POST") throw new Refusal(405, "Only POST and GET are answered here.");
+      if (request.method !== "POST") throw new Refusal(405, "Only POST and GET are allowed here.");
       const called = find(options, url, request.headers.get("idempotency-key") ?? crypto.randomUUID());
       const delay = url.searchParams.get("delay");
       const startAt = delay === null ? undefined : clock.now() + durationMs(delay);
@@ -186,7 +186,7 @@ class Refusal extends Error {
 /** A problem document (RFC 9457) with the `code` and `details` of the error. */
 function problem(error: unknown): Response {
   const [status, code, details] = kindOf(error);
-  const title = error instanceof Error && status < 500 ? error.message : "The call could not be answered";
+  const title = error instanceof Error && status < 500 ? error.message : "The call could not be completed";
   const headers = {
     "content-type": "application/problem+json",
     ...(status === 503 && { "retry-after": "1" }),

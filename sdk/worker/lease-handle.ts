@@ -19,7 +19,7 @@ export class LeaseHandle {
   /** The client for reads. `serve` without endpoints has none. */
   readonly client: Client | undefined;
   /** What the session should save when the execution throws. Set it before throwing. */
-  remains: Unsaved = {};
+  unsaved: Unsaved = {};
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;
@@ -49,13 +49,13 @@ export class LeaseHandle {
    * Stores a change. Without `keepsLease`, this is the final commit.
    * @throws the refusal; the reason of `signal`
    */
-  async store(patch: Patch, keepsLock = false): Promise<void> {
-    await this.#ask({ kind: "store", patch, keepsLock });
+  async store(patch: Patch, keepsLease = false): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLease });
   }
 
   /** Stores the end of the run. @throws as {@link store} */
   async end(patch: Patch): Promise<void> {
-    await this.#ask({ kind: "store", patch, keepsLock: false, next: "never" });
+    await this.#ask({ kind: "store", patch, keepsLease: false, next: "never" });
   }
 
   /** Resolves when these steps may begin. @throws the reason of `signal` */

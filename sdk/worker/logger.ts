@@ -1,7 +1,8 @@
 /**
  * Writes lines to the logger of the user: `console`, pino, winston, bunyan, or anything with the same four methods.
  *
- * A text never breaks the line, so what comes from outside cannot look like a line of its own. Only a stack has lines, all indented.
+ * A text never breaks the line, so what comes from outside cannot look like a line of its own. Only a stack has lines,
+ * all indented.
  */
 import { typeOf } from "../../protocol/names.js";
 import { errorOut } from "../../runs/views/summary.js";
@@ -10,6 +11,7 @@ import { Excerpt } from "../values/excerpt.js";
 import { writeThrown } from "../values/frames.js";
 import { unwatched } from "../workflow/guard.js";
 import type { Level } from "../workflow/log.js";
+import type { Noun } from "./earlier/noun.js";
 
 /**
  * Gets the lines of a worker and of `p.log`. pino and bunyan are called with `(fields, text)`, `console` with one text,
@@ -80,9 +82,6 @@ function stackOf(thrown: unknown): string | undefined {
 export function subjectOf(processId: string, version?: string): Subject {
   return { processId, process: typeOf(processId), ...(version !== undefined && { version }) };
 }
-
-/** What a line calls a run. Alerts may match the lines of earlier releases, so a worker without `workflows` keeps `process`. */
-export type Noun = "run" | "process";
 
 /** `run order/17 (version 1), step charge, attempt 2` */
 export function nameOf({ processId, version, step, attempt }: Subject, noun: Noun = "run"): string {

@@ -1,5 +1,6 @@
 /**
- * Metrics of workers, in the form in which prom-client's `Registry` reads its own. So the SDK needs no library for them.
+ * Metrics of workers, in the form in which prom-client's `Registry` reads its own. So the SDK needs no library for
+ * them.
  */
 
 type Labels = Readonly<Record<string, string>>;
@@ -30,7 +31,8 @@ export interface WorkerMetric {
 }
 
 /**
- * Where metrics are read: a `Registry` of prom-client, or anything else that keeps the {@link WorkerMetric}s that it gets.
+ * Where metrics are read: a `Registry` of prom-client, or anything else that keeps the {@link WorkerMetric}s that it
+ * gets.
  */
 export interface MetricsRegister {
   registerMetric(metric: never): void;
@@ -131,7 +133,7 @@ export class WorkerMetrics {
     "histogram",
     "Attempts of steps and activities, by result: done, retried (failed, and is tried again), failed",
   );
-  readonly processes = new Sums(
+  readonly runs = new Sums(
     "slct_worker_processes_total",
     "counter",
     "Runs that have left this worker, by result: done, failed, cancelled, paused, returned, lost, terminated",
@@ -147,7 +149,7 @@ export class WorkerMetrics {
   static in(register: MetricsRegister): WorkerMetrics {
     const metrics = known.get(register) ?? new WorkerMetrics();
     known.set(register, metrics);
-    for (const one of [metrics.#slots, metrics.#running, metrics.polls, metrics.steps, metrics.processes])
+    for (const one of [metrics.#slots, metrics.#running, metrics.polls, metrics.steps, metrics.runs])
       register.registerMetric(one as never);
     return metrics;
   }

@@ -2,6 +2,7 @@
  * What a run has to tell its limits: that it has begun, and that a step holds the queue. These notices go with the next
  * commit.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Admitted } from "../../runs/rules/take-limits.js";
 import type { RestBody } from "../../protocol/requests.js";
 import { placesAround, type LimitNotices, type Run } from "../interpreter/for-worker.js";
@@ -58,14 +59,14 @@ export class Notices {
   }
 
   /** The notices for the next commit. */
-  due(keepsLock: boolean): LimitNotices {
+  due(keepsLease: boolean): LimitNotices {
     // A step that waits for this commit begins only after the response, so a rate must not count the start yet.
-    const isEarly = keepsLock && !this.#hasBegun && this.#free.length === 0;
-    return {
-      ...(this.#spend.length > 0 && !isEarly && { Spend: this.#spend }),
-      ...(this.#free.length > 0 && { Free: this.#free }),
-      ...(this.#rests.length > 0 && { Rest: this.#rests.slice(0, restsMax) }),
-    };
+    const isEarly = keepsLease && !this.#hasBegun && this.#free.length === 0;
+    return present({
+      Spend: this.#spend.length > 0 && !isEarly ? this.#spend : undefined,
+      Free: this.#free.length > 0 ? this.#free : undefined,
+      Rest: this.#rests.length > 0 ? this.#rests.slice(0, restsMax) : undefined,
+    });
   }
 
   /**

@@ -104,7 +104,7 @@ export async function settingsFor(
     namespace: client?.namespace,
     hasState: client?.hasState.bind(client),
     repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
-    firstSteps: runtime.experience.firstStepsOf(found.workflow),
+    firstSteps: runtime.history.firstStepsOf(found.workflow),
     ...originOf(state, found),
     ...(!has(client?.clusterVersion ?? firstVersion, "atomicChanges") && !state.Life && { selects: undefined }),
     ...runtime.surroundings,

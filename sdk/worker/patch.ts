@@ -1,6 +1,7 @@
 /**
  * Turns a request of the interpreter into what the service gets: large values go to the store, and codecs apply.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { forNewWorkers } from "../../runs/format/format.js";
 import { replacedInRun } from "../../protocol/large-values.js";
 import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
@@ -46,14 +47,14 @@ export async function patchOf({ body, covered }: Request, coding: Coding): Promi
   };
   const writeState = async (state: SpawnBody) => (covered.has(state) ? writtenState(state, coding) : state);
   const writeSelect = (select: SelectBody) => writtenSelect(select, coding, (one) => covered.has(one));
-  const patch = {
-    ...body,
-    ...(Data !== undefined && { Data: await writePart(needsNewWorker ? forNewWorkers(Data) : Data) }),
-    ...(Journal?.Add && { Journal: { ...Journal, Add: await Promise.all(entries.map(writePart)) } }),
-    ...(Add && { Add: await Promise.all(Add.map(writeSelect)) }),
-    ...(Close && { Close: await Promise.all(Close.map(writeClose)) }),
-    ...(Spawn && { Spawn: await Promise.all(Spawn.map(writeState)) }),
-  };
+  const written = present({
+    Data: Data === undefined ? undefined : await writePart(needsNewWorker ? forNewWorkers(Data) : Data),
+    Journal: Journal?.Add ? { ...Journal, Add: await Promise.all(entries.map(writePart)) } : undefined,
+    Add: Add ? await Promise.all(Add.map(writeSelect)) : undefined,
+    Close: Close ? await Promise.all(Close.map(writeClose)) : undefined,
+    Spawn: Spawn ? await Promise.all(Spawn.map(writeState)) : undefined,
+  });
+  const patch = { ...body, ...written };
   return { patch, needsNewWorker };
 }
 

@@ -22,11 +22,11 @@ const collectMs = 50;
 export async function openOutbox(
   id: string,
   data: StoredData,
-  holder: { readonly client: Client | undefined; readonly signal: AbortSignal },
+  lease: { readonly client: Client | undefined; readonly signal: AbortSignal },
 ): Promise<Outbox> {
   const lengths = new Map(Object.entries(data.streams ?? {}));
   for (const [name, from] of Object.entries(data.publishing?.open ?? {}))
-    if (holder.client) lengths.set(name, await streamLength(holder.client, id, name, { from, signal: holder.signal }));
+    if (lease.client) lengths.set(name, await streamLength(lease.client, id, name, { from, signal: lease.signal }));
   return new Outbox(data, lengths);
 }
 
@@ -59,7 +59,8 @@ export class Pacer {
   /** Call this when all waiting values are taken for a write, or given up. */
   taken(): void {
     this.#cancelTimer?.();
-    [this.#isHurried, this.#cancelTimer] = [false, undefined];
+    this.#cancelTimer = undefined;
+    this.#isHurried = false;
     if (this.#outbox.size > 0) this.#writtenMs = this.#clock.now();
   }
 
@@ -86,7 +87,8 @@ export class Pacer {
         this.hurry();
         return this.#last.then(() => publish(stream, stored, options));
       }
-      const written = (this.#last = outbox.add(value));
+      const written = outbox.add(value);
+      this.#last = written;
       this.#schedule();
       if (options.buffered) return outbox.isFull ? written : Promise.resolve();
       return watched(written, () => this.hurry());
@@ -117,7 +119,9 @@ export class Pacer {
   }
 }
 
-/** A promise that tells when somebody waits for it. `await` calls `then` only of an object that is no native promise. */
+/**
+ * A promise that tells when somebody waits for it. `await` calls `then` only of an object that is no native promise.
+ */
 function watched(promise: Promise<void>, onAwait: () => void): Promise<void> {
   return {
     then: (onResolved, onRejected) => {

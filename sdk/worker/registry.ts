@@ -13,6 +13,7 @@ import { isLimited } from "../workflow/limits.js";
 import { acceptInput } from "../workflow/accepts.js";
 import { bugOf } from "../workflow/thrown.js";
 import type { AnyProcess, MigrationValues } from "../workflow/definition.js";
+import { isUnmarkedTask } from "./earlier/tasks.js";
 
 /** A workflow with any types of input and result. */
 export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
@@ -70,7 +71,7 @@ export class Registry {
    * @throws SlctError `unknown_process`
    */
   find(data: RunningData): Found {
-    const isTask = this.#isTask(data);
+    const isTask = data.task ?? isUnmarkedTask(data, this.#workflows);
     const versions = this.#versionsOf(data.process, isTask);
     if (factsOf(data).isUnpinned) return this.#pinned(data, versions);
     const exact = versions.find(({ version }) => version === data.version);
@@ -120,15 +121,6 @@ export class Registry {
       throw bugOf(error);
     }
   }
-
-  #isTask({ task, process: workflow, input }: RunningData): boolean {
-    if (task) return true;
-    // Released SDKs do not mark tasks, so it can be one or a process with such an input.
-    const isLike = typeof input === "object" && input !== null && "activity" in input;
-    const [queue] = this.#versionsOf(workflow, true);
-    if (!isLike || queue === undefined) return false;
-    return this.#versionsOf(workflow).length === 0 || queue.lacks?.(input) === undefined;
-  }
 }
 
 function successorOf(old: string, versions: readonly AnyProcess[]): AnyProcess | undefined {
@@ -163,15 +155,12 @@ function migrated(workflow: AnyProcess, data: RunningData): RunningData {
   const isMoved = op !== undefined && frame !== undefined && carry !== undefined;
   // `migrate` gives what the handler gets, so the schema must not convert that again.
   const isConverted = data.raw && input && JSON.stringify(input.input) !== JSON.stringify(data.input);
-  return {
-    ...data,
-    version: workflow.version,
-    ...(input && { none: undefined, dates: undefined, ...input }),
-    ...(isConverted && { raw: true }),
-    // An object never ends, so it begins to keep dates between two messages. Other workflows begin with their next run.
-    ...(workflow.eager && !hasBegun(data) && { keepsDates: true }),
-    ...(isMoved && {
-      loops: { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } },
-    }),
-  };
+  const moved = { ...data, version: workflow.version };
+  if (input) Object.assign(moved, { none: undefined, dates: undefined }, input);
+  if (isConverted) moved.raw = true;
+  // An object never ends, so it begins to keep dates between two messages. Other workflows begin with their next run.
+  if (workflow.eager && !hasBegun(data)) moved.keepsDates = true;
+  if (isMoved)
+    moved.loops = { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } };
+  return moved;
 }

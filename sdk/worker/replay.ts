@@ -4,6 +4,7 @@
  *
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
@@ -114,14 +115,14 @@ export async function replay(
     const is = asked.find(({ op }) => op === result.Select)?.is;
     if (is !== undefined && !given.has(result.Select)) given.set(result.Select, entryOf(result, is));
   }
-  return {
+  return present({
     trace: asked.map((one) => traced(one, given, found.data)),
     vars: run.vars,
     warnings,
-    ...(outcome && { outcome }),
-    ...(error && { error }),
-    ...(error?.code === "journal_mismatch" && { mismatch: mismatchOf(error) }),
-  };
+    outcome,
+    error,
+    mismatch: error?.code === "journal_mismatch" ? mismatchOf(error) : undefined,
+  });
 }
 
 async function runningData(state: WholeState, coding: Coding): Promise<RunningData> {

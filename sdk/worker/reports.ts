@@ -6,7 +6,8 @@ import type { Clock } from "../client/clock.js";
 import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { RunLog, type Level } from "../workflow/log.js";
-import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject, type Noun } from "./logger.js";
+import type { Noun } from "./earlier/noun.js";
+import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";
 
@@ -139,20 +140,20 @@ export class Reports {
     const error = outcome && "error" in outcome ? outcome.error : undefined;
     if (hasFailed) return this.left("failed", subject, error && readError(error));
     const result = error ? "cancelled" : "done";
-    this.#metrics?.processes.add({ process: subject.process, result });
+    this.#metrics?.runs.add({ process: subject.process, result });
     this.observer?.left(subject, result, error && readError(error));
   }
 
   /** Reports a run that has left this worker because of an error. */
   left(result: keyof typeof ends, subject: Subject, error: unknown): void {
     const { step, attempt, ...one } = subject;
-    this.#metrics?.processes.add({ process: one.process, result });
+    this.#metrics?.runs.add({ process: one.process, result });
     this.observer?.left(subject, result, error);
     const [level, what, advice] = ends[result];
     const where = step === undefined ? "" : ` in step ${step}, attempt ${attempt}`;
     const text = `${nameOf(one, this.#options.noun)} ${what}${where}`;
-    const isBug = isSlctError(error, "bug");
-    const thrown = result === "failed" ? this.#lastErrors.get(subject) : isBug ? error.cause : undefined;
+    const bug = isSlctError(error, "bug") ? error.cause : undefined;
+    const thrown = result === "failed" ? this.#lastErrors.get(subject) : bug;
     this.#failure(`${one.process} ${result}`, { level, subject, text, error, thrown, advice });
   }
 

@@ -43,7 +43,7 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
         const body = Object.assign(
           {},
           call.patch,
-          call.keepsLock ? { Lock: call.lock, Hold: true } : { Lock: call.lock },
+          call.keepsLease ? { Lock: call.lock, Hold: true } : { Lock: call.lock },
         );
         const taker = wait && { lease: leaseMs, ...wait };
         return client.patchState(call.id, body, Object.assign({ worker }, onceOf(call.once, session), options, taker));

@@ -1,5 +1,6 @@
 /**
- * Completes a rewind with what only the code can tell: which entries stay, and which cancelled children it still waits for.
+ * Completes a rewind with what only the code can tell: which entries stay, and which cancelled children it still waits
+ * for.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
@@ -8,7 +9,6 @@ import type { ResultOut, SelectOut, StateOut } from "../../protocol/responses.js
 import { readData } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
 import { isEndChannel } from "../../protocol/names.js";
-import { isOwedMark } from "../../runs/format/owed.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { callerEndedReason, storedSignalOf, startSelect } from "../../runs/format/run.js";
 import type { Gaps, RunningData, StoredData } from "../../runs/format/run.js";
@@ -20,6 +20,7 @@ import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
+import { lacksMarks } from "./earlier/marks.js";
 import { isBreak, probeWayOut } from "./broken.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";
@@ -55,14 +56,17 @@ export async function completeRewind(
   // point there.
   const isSettled = stored.gaps?.at === settings.data.journal.length;
   if ("refusal" in outcome && isSettled) throw outcome.refusal;
-  const closed = withoutGaps(probed, allGoOn(probed));
+  const closed = withoutGaps(probed, allContinue(probed));
   const gaps = { children: {}, ...stored.gaps, at: closed.journal.length };
   const Cases = "waitsFor" in outcome ? [{ Op: caseOps.recv, Chan: resultChannel(outcome.waitsFor) }] : startNow.Cases;
   const takes = "inboxes" in outcome ? inboxSelects(state, outcome.inboxes) : [];
   return { ...(await write({ ...closed, gaps })), Add: [...takes, { ID: startSelect, Cases }] };
 }
 
-/** Whether this is the error with which {@link completeRewind} pauses the run. The service would refuse with another status. */
+/**
+ * Whether this is the error with which {@link completeRewind} pauses the run. The service would refuse with another
+ * status.
+ */
 export function isRefusedRewind({ gaps }: StoredData, error: unknown): error is SlctError {
   return gaps !== undefined && isSlctError(error, "forbidden") && error.status === 400;
 }
@@ -71,7 +75,10 @@ const inboxSelectPrefix = "inbox.";
 /** The most signals that one commit takes from the inboxes. */
 const takenMax = 200;
 
-/** Selects move the signals into the state, so that none is lost if the worker dies. The default case keeps them from waiting. */
+/**
+ * Selects move the signals into the state, so that none is lost if the worker dies. The default case keeps them from
+ * waiting.
+ */
 function inboxSelects({ Version }: StateOut, inboxes: readonly string[]): SelectBody[] {
   return inboxes.slice(0, takenMax).map((Chan, at) => ({
     ID: `${inboxSelectPrefix}${Version}.${at}`,
@@ -106,7 +113,7 @@ function resumed({ ID: id, Selects }: StateOut, data: StoredData): Patch {
   return { Add: [startNow, ownCases(select)], ...(isEndChannel(select.Result.Chan) && { Close }) };
 }
 
-function allGoOn(probed: Run): Gaps["children"] {
+function allContinue(probed: Run): Gaps["children"] {
   return Object.fromEntries(wantedChildren(probed).map(({ id }) => [id, true]));
 }
 
@@ -122,7 +129,8 @@ async function childrenOf(
   // A run that is interrupted would only cancel its children again.
   const isInterrupted = !state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   const wanted = isInterrupted ? [] : wantedChildren(probed);
-  if (wanted.length + checks.ending.length + (checks.senders?.length ?? 0) === 0) return { children: allGoOn(probed) };
+  if (wanted.length + checks.ending.length + (checks.senders?.length ?? 0) === 0)
+    return { children: allContinue(probed) };
   if (client === undefined)
     return {
       refusal: new SlctError(
@@ -133,7 +141,7 @@ async function childrenOf(
     };
   try {
     const outcome = await continueChildrenOf(client, { state, data, ...checks, wanted }, { codecs, signal });
-    return "children" in outcome ? { children: { ...allGoOn(probed), ...outcome.children } } : outcome;
+    return "children" in outcome ? { children: { ...allContinue(probed), ...outcome.children } } : outcome;
   } catch (error) {
     if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;
     return { refusal: new SlctError("forbidden", error.message, { status: 400, cause: error }) };
@@ -162,9 +170,8 @@ async function probeUntilFitting(settings: Settings): Promise<Run> {
     return runner.run;
   };
   const given = settings.data;
-  // Workers up to 0.3 have written no marks. A run that has ended with broken code has not begun its compensations.
-  const lacksMarks = !given.journal.some(isOwedMark) && given.partial === undefined;
-  const owed = given.retried?.isOwed && withGapsOfCompensations(given, lacksMarks ? await once(given) : undefined);
+  const owed =
+    given.retried?.isOwed && withGapsOfCompensations(given, lacksMarks(given) ? await once(given) : undefined);
   for (let data = owed?.data ?? given; ;) {
     const probed = await once(data, owed?.mayHaveBegun);
     const shorter = withFittingJournal(probed, data);

@@ -15,6 +15,7 @@ import type { Interceptor } from "../workflow/interceptor.js";
 import { WorkerHistory } from "../session/worker-history.js";
 import type { RecentValues } from "../values/value-store.js";
 import type * as web from "../values/web.js";
+import { nounFor } from "./earlier/noun.js";
 import type { Logger, Subject } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
@@ -27,7 +28,7 @@ export interface RuntimeOptions {
   /** The workflows that this program executes, in all their versions. */
   readonly workflows?: readonly Runnable[];
   /**
-   * The same as `workflows`, but log lines then begin with their old noun instead of "run".
+   * The same as `workflows`, but without `workflows` the log calls a run a "process".
    * @deprecated Use `workflows`.
    */
   readonly processes?: readonly Runnable[];
@@ -94,7 +95,7 @@ export class Runtime {
   >;
   readonly reports: Reports;
   readonly unread: Unread;
-  readonly experience = new WorkerHistory();
+  readonly history = new WorkerHistory();
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
   readonly clock: Clock;
@@ -113,7 +114,7 @@ export class Runtime {
     this.registry = new Registry([...workflows, ...queuesOf(activities)]);
     this.codecs = codecList(options.codec);
     this.#readBytesMax = readBytesMaxOf(workflows);
-    const noun = options.workflows ? "run" : "process";
+    const noun = nounFor(options);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock, noun });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
@@ -141,28 +142,28 @@ export class Runtime {
    * @param isPatient requests to the store wait as long as the lease lasts, because the work of steps would be lost
    *   otherwise
    */
-  codingFor(holder: Reader, isPatient = false): Coding {
+  codingFor(lease: Reader, isPatient = false): Coding {
     const onRetry = ({ message }: SlctError) =>
-      this.warn(`run ${holder.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
+      this.warn(`run ${lease.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
     const { codecs } = this;
-    const readBytesMax = this.#readBytesMax(holder.subject.processId);
-    const recent = this.#recentOf(holder);
-    return withGetter({ codecs, ...storesOf(holder.client), readBytesMax, recent }, "options", () => ({
-      signal: holder.signal,
+    const readBytesMax = this.#readBytesMax(lease.subject.processId);
+    const recent = this.#recentOf(lease);
+    return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent }, "options", () => ({
+      signal: lease.signal,
       ...(isPatient && { timeoutMs: Infinity, onRetry }),
     }));
   }
 
   /** A run that stays in memory does not download its large values again, so its next lease must learn their keys. */
-  shareValues(holder: Reader, runner: Runner): void {
-    const recent = this.#recentOf(holder);
+  shareValues(lease: Reader, runner: Runner): void {
+    const recent = this.#recentOf(lease);
     for (const [name, known] of this.#recent.get(runner) ?? []) if (!recent.has(name)) recent.set(name, known);
     this.#recent.set(runner, recent);
   }
 
-  #recentOf(holder: Reader): RecentValues {
-    const recent = this.#recent.get(holder) ?? (new Map() as RecentValues);
-    this.#recent.set(holder, recent);
+  #recentOf(lease: Reader): RecentValues {
+    const recent = this.#recent.get(lease) ?? (new Map() as RecentValues);
+    this.#recent.set(lease, recent);
     return recent;
   }
 

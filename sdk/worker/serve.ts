@@ -132,12 +132,16 @@ async function respond(state: StateOut, runtime: Runtime, space: Namespace): Pro
   const driver = new Driver({ ...settings, newsAfterMs: Infinity }, runtime, call.service, undefined);
   driver.step({ kind: "called", state });
   const left = await driver.stopped;
-  if (left === undefined) return Response.json(space.global(call.answer()));
-  // A 410 makes the service pause the run. After any other status it calls again.
-  const status = isLasting(left.error) ? 410 : isSlctError(left.error, "unknown_process") ? 503 : 500;
+  if (left === undefined) return Response.json(space.global(call.response()));
   // The service stores this text without a codec, so a worker with a codec removes the lines of code from it.
   const { message } = left.error as Error;
-  return new Response(runtime.codecs.length > 0 ? withoutPlaces(message) : message, { status });
+  return new Response(runtime.codecs.length > 0 ? withoutPlaces(message) : message, { status: statusOf(left.error) });
+}
+
+/** A 410 makes the service pause the run. After any other status it calls again. */
+function statusOf(error: unknown): number {
+  if (isLasting(error)) return 410;
+  return isSlctError(error, "unknown_process") ? 503 : 500;
 }
 
 /** Whether `work` ends in time. */
@@ -150,7 +154,8 @@ function within(ms: number, clock: Clock, work: Promise<void>): Promise<boolean>
 
 /** The response to a call that has failed before its run began. */
 function refusal(error: unknown, { reports }: Runtime): Response {
-  const status = isSlctError(error, "unauthorized") ? 401 : error instanceof SyntaxError ? 400 : 500;
+  let status = error instanceof SyntaxError ? 400 : 500;
+  if (isSlctError(error, "unauthorized")) status = 401;
   // The message of a SyntaxError is not passed on, because it quotes a part of the body.
   const message = status === 400 ? "not a state" : (error as Error).message;
   reports.refused("a call is refused", message);

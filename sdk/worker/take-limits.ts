@@ -5,7 +5,6 @@
 import { admit, wakeOf, type Admitted, type Arrival } from "../../runs/rules/take-limits.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { fieldsIn, needsOf, withStopped } from "../../protocol/definitions.js";
-import { has } from "../../protocol/frozen/features.js";
 import { factsOf, readData, workflowOf } from "../../runs/format/format.js";
 import { isHidden, isReference } from "../../protocol/large-values.js";
 import { withTimeoutOfDefinition } from "../../runs/rules/rewind/data.js";
@@ -18,16 +17,10 @@ import { isSlctError, SlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
 import { optionsOf } from "../values/start.js";
-import { waitsForUpgrade } from "./declarations.js";
+import { hasTakes, waitsForUpgrade } from "./earlier/takes.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import type { Found } from "./registry.js";
 import type { Runtime } from "./runtime.js";
-
-/** Whether the cluster has limits in its engine. Undefined if that is not known: `serve` may have had no answer from it. */
-export function hasTakes(state: StateOut, { client }: LeaseHandle): boolean | undefined {
-  if (state.Places ?? state.ResumeOn) return true;
-  return client?.clusterVersion === undefined ? undefined : has(client.clusterVersion, "takes");
-}
 
 /**
  * @returns undefined if the run waits. Otherwise its code may run, with the input as the limits have seen it
@@ -84,8 +77,8 @@ async function definedFor(stored: StoredData, lease: LeaseHandle, runtime: Runti
 }
 
 /**
- * Whether the run has not begun, and `migrate` moves it to another version. This happens to each run of a schedule that still
- * names an earlier version.
+ * Whether the run has not begun, and `migrate` moves it to another version. This happens to each run of a schedule that
+ * still names an earlier version.
  */
 function isMovedUnstarted(stored: StoredData, { registry }: Runtime): boolean {
   const { process: name, version, turn, task } = readData(stored);

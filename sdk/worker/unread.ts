@@ -10,8 +10,8 @@ import type { Subject } from "./logger.js";
 import type { Reports } from "./reports.js";
 
 /**
- * A look costs a request, which is as much as a step. So the worker samples the runs of workflows that are not known to get
- * signals: it looks at so many of them in each period.
+ * A look costs a request, which is as much as a step. So the worker samples the runs of workflows that are not known to
+ * get signals: it looks at so many of them in each period.
  */
 const looksMax = 20;
 const periodMs = 10_000;

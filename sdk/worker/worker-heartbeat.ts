@@ -17,7 +17,7 @@ export interface WorkerHeartbeat {
 }
 
 /** The part of a `Worker` of Node that is used. */
-interface Thread {
+interface HeartbeatThread {
   postMessage(order: WorkerHeartbeatOrder): void;
   terminate(): unknown;
 }
@@ -27,7 +27,7 @@ const source = `(${workerHeartbeatThread.toString()})()`;
 
 /** The workers that send heartbeats, each with the function that resolves its `begun`. */
 const beating = new Map<string, () => void>();
-let thread: Thread | undefined;
+let heartbeatThread: HeartbeatThread | undefined;
 
 /** @param warn is called if the heartbeat thread fails */
 export function startWorkerHeartbeat(
@@ -36,11 +36,13 @@ export function startWorkerHeartbeat(
   warn: (message: string) => void,
 ): WorkerHeartbeat | undefined {
   const target = targetOf(client);
-  if (target === undefined || (thread ??= startThread(warn)) === undefined) return undefined;
+  if (target === undefined) return undefined;
+  heartbeatThread ??= startHeartbeatThread(warn);
+  if (heartbeatThread === undefined) return undefined;
   const aim = () => {
     const { endpoints, headers, isAway } = targetOf(client) ?? target;
     const own = { endpoints, headers: { ...headers, "slct-worker": workerHeader(worker) } };
-    thread?.postMessage(isAway ? { worker } : { worker, target: own });
+    heartbeatThread?.postMessage(isAway ? { worker } : { worker, target: own });
   };
   aim();
   const stopFollowing = onMove(client, aim);
@@ -50,23 +52,24 @@ export function startWorkerHeartbeat(
     onBegun();
     stopFollowing();
     beating.delete(worker);
-    thread?.postMessage({ worker });
+    heartbeatThread?.postMessage({ worker });
     if (beating.size > 0) return;
-    void thread?.terminate();
-    thread = undefined;
+    void heartbeatThread?.terminate();
+    heartbeatThread = undefined;
   };
-  return { begun: begun.then(systemClock.after(beginMsMax, onBegun)), stop };
+  const cancelTimer = systemClock.after(beginMsMax, onBegun);
+  return { begun: begun.then(cancelTimer), stop };
 }
 
-function startThread(warn: (message: string) => void): Thread | undefined {
+function startHeartbeatThread(warn: (message: string) => void): HeartbeatThread | undefined {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
   const onError = (error: unknown) =>
-    warn(`this worker has no pulse: after a crash its runs wait for the end of their lease (${String(error)})`);
+    warn(`this worker sends no heartbeats: after a crash its runs wait for the end of their lease (${String(error)})`);
   try {
-    const threads = process?.getBuiltinModule?.("worker_threads");
+    const workerThreads = process?.getBuiltinModule?.("worker_threads");
     // The heartbeat thread does not need the loaders and tracers of the program.
     const env = { ...process?.env, NODE_OPTIONS: "" };
-    const started = threads && new threads.Worker(source, { eval: true, execArgv: [], env });
+    const started = workerThreads && new workerThreads.Worker(source, { eval: true, execArgv: [], env });
     started?.on("error", onError).on("message", (worker: string) => beating.get(worker)?.());
     started?.unref();
     return started;
@@ -110,7 +113,8 @@ function workerHeartbeatThread(): void {
     let responding: number | undefined;
     const workerHeartbeat = {
       send(triesLeft: number): void {
-        const own = (at = responding ?? (at + 1) % endpoints.length);
+        at = responding ?? (at + 1) % endpoints.length;
+        const own = at;
         responding = undefined;
         const url = new URL(`${endpoints[own]}/pulse`);
         const http = process.getBuiltinModule(url.protocol === "https:" ? "https" : "http");

@@ -117,7 +117,8 @@ export async function checkResult(schema: StandardSchema, given: unknown, about:
   const made = await madeOf(schema, given, about);
   if (isSame(made, given) && !hasOtherForm(made, given)) return made;
   const twice = await outputOf(schema, made);
-  return (twice === refused ? hasOtherForm(made, given) : isSame(twice, made)) ? made : given;
+  const takesOutput = twice === refused ? hasOtherForm(made, given) : isSame(twice, made);
+  return takesOutput ? made : given;
 }
 
 function failureOf(error: unknown): unknown {

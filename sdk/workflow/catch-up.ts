@@ -1,5 +1,6 @@
 /**
- * Lets a step of the SDK learn of a cancellation at once. Otherwise a worker looks for one only while a step takes long.
+ * Lets a step of the SDK learn of a cancellation at once. Otherwise a worker looks for one only while a step takes
+ * long.
  */
 import type { StepContext } from "./context.js";
 

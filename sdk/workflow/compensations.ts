@@ -1,7 +1,13 @@
 /**
- * Calls the functions of `p.defer`, the last one first. interpreter/compensation.ts decides what is stored of their failures.
+ * Calls the functions of `p.defer`, the last one first. interpreter/compensation.ts decides what is stored of their
+ * failures.
  */
-import { beginSlot, brokenBy, failSlot, putOff } from "../interpreter/for-code.js";
+import {
+  beginCompensationTurn,
+  brokenBy,
+  failCompensationTurn,
+  postponeCompensation,
+} from "../interpreter/for-code.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { compensatingText } from "../../runs/format/owed.js";
 import { readable, writeThrown } from "../values/frames.js";
@@ -18,27 +24,27 @@ const namedMax = 20;
 export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
   const { run, compensations: queue } = instance;
   const messages: string[] = [];
-  let slot = 0;
+  let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
-    const { undo: compensation, scope, waiting = [] } = one;
-    const mark = beginSlot(run, ++slot, scope, waiting);
+    const { execute, scope, waiting = [] } = one;
+    const mark = beginCompensationTurn(run, ++turn, scope, waiting);
     if (mark) {
-      const begun = one.begun ?? (async () => compensation())();
+      const begun = one.begun ?? (async () => execute())();
       // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
       begun.then(null, () => undefined);
       await instance.wait(mark);
-      queue.push({ undo: compensation, scope, begun, waiting: putOff(run, scope) });
+      queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope) });
       continue;
     }
     try {
-      await (one.begun ?? compensation());
+      await (one.begun ?? execute());
     } catch (caught) {
       const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
       if (instance.selectOfInvalid(thrown) !== undefined) return void instance.turns.break(bugOf(thrown));
       const error = writeThrown(thrown);
-      failSlot(run, scope, error, causesOf(thrown));
+      failCompensationTurn(run, scope, error, causesOf(thrown));
       if (messages.length < namedMax) messages.push(compensatingText + error.message);
     }
   }

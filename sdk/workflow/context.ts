@@ -82,8 +82,8 @@ export interface OtherRun<Output, D extends Shape> {
 export type Settled<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: Failure };
 
 /**
- * A step or a thread that runs. If another case of a select fires, it is aborted: the `signal` of a step aborts, a thread
- * stops at its next wait, and nobody gets the result.
+ * A step or a branch that runs. If another case of a select fires, it is aborted: the `signal` of a step aborts, a
+ * branch stops at its next wait, and nobody gets the result.
  */
 export interface Running<T> extends Case<Settled<T>>, PromiseLike<T> {
   /** Aborts the step or branch. Only `p.select` calls this. */
@@ -129,8 +129,8 @@ export interface RetryPolicy {
    */
   readonly never?: readonly string[] | ((error: unknown) => boolean);
   /**
-   * What follows the last attempt: the step `fail`s (default), or its run gets a `pause`. A resume gives the step all its
-   * attempts again.
+   * What follows the last attempt: the step `fail`s (default), or its run gets a `pause`. A resume gives the step all
+   * its attempts again.
    */
   readonly exhausted?: "fail" | "pause";
 }
@@ -233,8 +233,8 @@ export interface ProcessInfo {
 }
 
 /**
- * A {@link Duration}, but not a literal that cannot be one, such as "1 month". `Text` is inferred only from literals, so every
- * other string passes.
+ * A {@link Duration}, but not a literal that cannot be one, such as "1 month". `Text` is inferred only from literals,
+ * so every other string passes.
  */
 type CheckedDuration<Text extends string> = [WrongText<Text>] extends [never]
   ? Duration
@@ -285,7 +285,10 @@ export interface ProcessContext {
   select<C extends Cases>(
     cases: C,
     options?: {
-      /** Which case fires if several are ready: a `random` one that came before any overdue timer (default), or the first in `order`. */
+      /**
+       * Which case fires if several are ready: a `random` one that came before any overdue timer (default), or the
+       * first in `order`.
+       */
       readonly choice?: "random" | "order";
     },
   ): Promise<Selected<C>>;
@@ -302,8 +305,9 @@ export interface ProcessContext {
    */
   tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
   /**
-   * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or until the
-   * run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster version 3.
+   * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or
+   * until the run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster
+   * version 3.
    * ```ts
    * const place = await p.take("db", { limit: "tokens", weight: 800 });
    * ```
@@ -456,11 +460,13 @@ export interface ProcessContext {
 
 /** Options of `step.publish`. */
 export interface PublishOptions {
-  /** The call resolves as soon as there is room for more values. Await it: then a fast source waits for a slow service. */
+  /**
+   * The call resolves as soon as there is room for more values. Await it: then a fast source waits for a slow service.
+   */
   readonly buffered?: boolean;
   /**
-   * The value is stored in the same write as the result of the step, and not at all if the attempt fails or is lost. So it is in
-   * the stream exactly once. The call resolves at once.
+   * The value is stored in the same write as the result of the step, and not at all if the attempt fails or is lost. So
+   * it is in the stream exactly once. The call resolves at once.
    */
   readonly withResult?: boolean;
 }

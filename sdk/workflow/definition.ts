@@ -1,6 +1,7 @@
 /**
  * The definition of a workflow: a name, a version, and an async function.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
@@ -29,11 +30,13 @@ export interface DefinitionOptions<Input>
    */
   readonly keep?: "timeline" | "result";
   /**
-   * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is started
-   * again with its ID, as after a restore, repeats its steps with the same keys. Default `random`.
+   * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is
+   * started again with its ID, as after a restore, repeats its steps with the same keys. Default `random`.
    */
   readonly idempotencyKeys?: "random" | "id";
-  /** The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false. */
+  /**
+   * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false.
+   */
   readonly requireCodec?: boolean;
 }
 
@@ -102,12 +105,6 @@ export type AnyProcess = ProcessDefinition<never, unknown>;
 /**
  * Defines a durable workflow without declared signals or requests. `run` may wait and act only through `p`. Input and
  * result are JSON; the input may have dates too.
- * ```ts
- * const greet = process("greet", { version: 1 }, async (p, name: string) => {
- *   await p.sleep("1m");
- *   return `Hello ${name}`;
- * });
- * ```
  * @throws SlctError `bad_id` unless the name is made of letters, digits, `_`, `-` and `.`
  * @deprecated Use `workflow()`, which takes the same arguments. Declare the signals that the code receives in its
  *   option `signals`.
@@ -134,13 +131,13 @@ export function define<Input, Output>(
   const version = String(options.version);
   const { accepts } = run;
   const { migrate, timeout, priority, keep, requireCodec } = options;
-  const start = {
-    ...(timeout !== undefined && { timeout }),
-    ...(priority !== undefined && { priority }),
-    ...(keep && { keepOf: () => keep }),
-    ...(options.idempotencyKeys === "id" && { hasKeysOfId: true as const }),
-    ...(requireCodec && { requireCodec }),
-  };
+  const start = present({
+    timeout,
+    priority,
+    keepOf: keep ? () => keep : undefined,
+    hasKeysOfId: options.idempotencyKeys === "id" || undefined,
+    requireCodec: requireCodec || undefined,
+  });
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);
   const definition = { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };

@@ -2,6 +2,7 @@
  * The functions of `p` that change something outside of the run: other runs, channels and promises. The changes take
  * effect with the next commit.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import {
   bindCall,
@@ -76,25 +77,24 @@ function begin<Input, Output>(
   const spawn = newSpawn(workflow, "", newData(workflow, "", own), Object.assign({}, options, { headers }));
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
-    const data = Object.assign({}, spawn.data, {
+    const isNamed = key !== undefined;
+    const mayRepeat = isNamed && !workflow.task && (retried ?? run.data.mayRepeat) !== undefined;
+    const fromParent = present({
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
-      ...(childKeys?.[op]?.below && { childKeys: childKeys[op].below }),
-      ...(callers.length > 0 && { callers }),
-      ...(key !== undefined && !workflow.task && (retried ?? run.data.mayRepeat) && { mayRepeat: true as const }),
+      childKeys: childKeys?.[op]?.below,
+      callers: callers.length > 0 ? callers : undefined,
+      mayRepeat: mayRepeat || undefined,
       // An object gets no parent, because it outlives the message that has made it.
-      ...(!("eager" in workflow) && { parent: settings.id }),
-      ...(scope.inLoop && { inLoop: { op, ...(key !== undefined && { isNamed: true as const }) } }),
+      parent: "eager" in workflow ? undefined : settings.id,
+      inLoop: scope.inLoop ? present({ op, isNamed: isNamed || undefined }) : undefined,
     });
+    const data = Object.assign({}, spawn.data, fromParent);
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };
   // A replay can have another reference for the same input, or the input itself.
   const isComparable = !isKeptReference(own) && !workflow.isRecorded;
-  const given = isComparable && `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
-  const notes = {
-    ...(given && { given }),
-    ...(prefix && { keyed: true as const }),
-    ...(retried && { round: retried.round }),
-  };
+  const given = isComparable ? `input ${fingerprint(JSON.stringify(storedInput(own).input))}` : undefined;
+  const notes = present({ given, keyed: prefix ? true : undefined, round: retried?.round });
   const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: workflow.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);
   use(run, scope, op, id);

@@ -1,9 +1,10 @@
 /**
- * Keeps the errors of workflow code from ending the program: a rejection that nothing awaits yet, and what a listener throws.
+ * Keeps the errors of workflow code from ending the program: a rejection that nothing awaits yet, and what a listener
+ * throws.
  *
- * Node.js reports them right after the microtasks of a turn, and only workflow code runs in a turn. So they go to the run, and
- * the listeners of the program, which may exit, do not get them. I/O that the code starts fails after the turn. So each promise
- * that a turn makes is noted, and timers are replaced during the turn.
+ * Node.js reports them right after the microtasks of a turn, and only workflow code runs in a turn. So they go to the
+ * run, and the listeners of the program, which may exit, do not get them. I/O that the code starts fails after the
+ * turn. So each promise that a turn makes is noted, and timers are replaced during the turn.
  *
  * Other callbacks are out of reach. A socket or an emitter serves the whole program, so nothing tells whose callback it
  * calls. AsyncLocalStorage would only name the code that has opened it, and makes every `await` of the program several
@@ -40,8 +41,8 @@ class Given {
 }
 
 /**
- * Notes the escapes of a turn in each promise that it makes. A private field is as invisible as an entry of a `WeakMap`, and
- * costs the garbage collector much less.
+ * Notes the escapes of a turn in each promise that it makes. A private field is as invisible as an entry of a
+ * `WeakMap`, and costs the garbage collector much less.
  */
 class Made extends Given {
   readonly #escapes: Escapes;
@@ -87,7 +88,7 @@ export function catchEscapes(escapes: Escapes, mayStartIo: boolean): () => void 
   const stopNoting = mayStartIo ? notePromises(escapes) : undefined;
   return () => {
     stopNoting?.();
-    for (const swap of applied) swap.undo();
+    for (const swap of applied) swap.restore();
     active = undefined;
     program.emit = real;
   };

@@ -47,8 +47,9 @@ let refusal: SlctError | undefined;
 watchNode();
 
 /**
- * Replaces the functions of Node's modules for good; outside of a turn they only pass the call on. Named imports follow a
- * replacement only after `syncBuiltinESMExports`, which is too slow for each turn, and libraries copy them when they load.
+ * Replaces the functions of Node's modules for good; outside of a turn they only pass the call on. Named imports follow
+ * a replacement only after `syncBuiltinESMExports`, which is too slow for each turn, and libraries copy them when they
+ * load.
  */
 function watchNode(): void {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
@@ -82,7 +83,7 @@ export function startWatching(guard: Guard): void {
 
 /** Returns the error that must stop the run, if a library has made an ID for it. */
 export function stopWatching(): SlctError | undefined {
-  for (const swap of swaps) swap.undo();
+  for (const swap of swaps) swap.restore();
   active = undefined;
   const error = refusal;
   refusal = undefined;
@@ -136,7 +137,8 @@ function reportCall(call: string, instead: string, makesIds = false): void {
     .filter((frame) => !guardFrame.test(frame));
   const [caller = "<anonymous>"] = frames;
   const isDirect = !/node_modules|node:|\(native|<anonymous>/.test(caller);
-  const frame = isDirect ? caller : makesIds || idLibrary.test(caller) ? userOfLibrary(frames) : undefined;
+  if (!isDirect && !makesIds && !idLibrary.test(caller)) return;
+  const frame = isDirect ? caller : userOfLibrary(frames);
   if (frame === undefined) return;
   const what = isDirect
     ? `${call} in the code of a workflow`
@@ -213,7 +215,7 @@ export function stepSite(workflow: object, label: string, code: unknown): Site {
 }
 
 /** The line of user code that called the SDK. */
-export function placeOf({ stack, place }: Site): string {
+export function sourceLineOf({ stack, place }: Site): string {
   return place ?? lineIn(stack) ?? "an unknown place";
 }
 

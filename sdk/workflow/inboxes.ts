@@ -50,7 +50,10 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
   };
 }
 
-/** Reads a signal or a request that a select has received, and shows it to the interceptors. @throws SlctError `closed` */
+/**
+ * Reads a signal or a request that a select has received, and shows it to the interceptors.
+ * @throws SlctError `closed`
+ */
 export function openStoredSignal(
   { run, values, settings: { id, interceptors } }: Instance,
   name: string,

@@ -1,8 +1,8 @@
 /**
  * What every `p` of one run shares: the promises, signals and functions that stand for the interpreter's records.
  *
- * Nothing here is stored. A replay depends on the order of microtasks within a turn, so the number of `await`s between an
- * answer and the code must stay as it is.
+ * Nothing here is stored. A replay depends on the order of microtasks within a turn, so the number of `await`s between
+ * an answer and the code must stay as it is.
  */
 import {
   addEffect,
@@ -22,7 +22,7 @@ import {
   tell,
   throwsInstead,
   unbind,
-  type Answer,
+  type OperationAnswer,
   type Cancellation,
   type Did,
   type Effect,
@@ -44,7 +44,7 @@ import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { causedBy, causesOf } from "./thrown.js";
 import type { LoopContext, Requested, StepContext } from "./context.js";
-import { callSite, placeOf } from "./guard.js";
+import { callSite, sourceLineOf } from "./guard.js";
 import type { Settings } from "./settings.js";
 import { never, valueOf, type StepCode } from "./step.js";
 import { Turns } from "./turn.js";
@@ -102,7 +102,7 @@ const unusedMax = 100;
 
 /** A function of `p.defer`. */
 export interface Compensation {
-  readonly undo: () => PromiseLike<unknown>;
+  readonly execute: () => PromiseLike<unknown>;
   readonly scope: Scope;
   /** These two are set if a retry has postponed the compensation: it has begun, and waits for these operations. */
   readonly begun?: PromiseLike<unknown>;
@@ -184,7 +184,7 @@ export class Instance {
     const is = labelOf(operation);
     this.turns.admit(is, code);
     const named = nameOperation(this.run, scope, operation, is);
-    if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite()) });
+    if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: sourceLineOf(callSite()) });
     const mismatch = mismatchOf(this.run, named, operation, given);
     if (
       this.settings.findsWayOut &&
@@ -262,7 +262,7 @@ export class Instance {
   }
 
   /** Gives the code the answer to an operation. It must be called in a turn. */
-  answer(answer: Answer): void {
+  answer(answer: OperationAnswer): void {
     const waiter = this.#waiters.get(answer.open);
     if ("error" in answer) return waiter?.reject(answer.error);
     const { entry } = answer;
@@ -279,13 +279,15 @@ export class Instance {
     });
   }
 
-  /** The select whose value has caused this error of a schema, unless the code has run a step or stored something since. */
+  /**
+   * The select whose value has caused this error of a schema, unless the code has run a step or stored something since.
+   */
   selectOfInvalid(thrown: unknown): string | undefined {
     const known = this.schemaErrors.get(thrown as object);
     return known?.progress === progressOf(this.run) ? known.op : undefined;
   }
 
-  // ---- cancellations and threads
+  // ---- cancellations and branches
 
   /** The signal of a cancellation. It is made only when the code first asks for it. */
   signalOf(cancellation: Cancellation): web.AbortSignal {
@@ -329,7 +331,7 @@ export class Instance {
     };
   }
 
-  /** Takes the first error of a thread that nobody awaits. The others are dropped. */
+  /** Takes the first error of a branch that nobody awaits. The others are dropped. */
   takeError(): BranchError | undefined {
     return this.#branchErrors.splice(0).find(({ isAwaited }) => !isAwaited());
   }

@@ -1,5 +1,6 @@
 /**
- * A step, a branch or a map that has lost a select is stopped, and never ends. Code that waits for it afterwards gets an error.
+ * A step, a branch or a map that has lost a select is stopped, and never ends. Code that waits for it afterwards gets
+ * an error.
  */
 import type { Running } from "./context.js";
 

@@ -34,21 +34,21 @@ export function lostChanges({ scopes }: ScopeManager): LostChange[] {
   return scopes.flatMap(({ variables }) =>
     variables.flatMap((variable) =>
       variable.references.flatMap((reference) => {
-        const place = isChange(reference, variable) && placeOf(reference, variable);
-        return place ? [{ node: reference.identifier as Node, message: `"${variable.name}" ${advice[place]}` }] : [];
+        const part = isChange(reference, variable) && losingPartOf(reference, variable);
+        return part ? [{ node: reference.identifier as Node, message: `"${variable.name}" ${advice[part]}` }] : [];
       }),
     ),
   );
 }
 
-function placeOf({ from }: Reference, variable: Variable): keyof typeof advice | undefined {
+function losingPartOf({ from }: Reference, variable: Variable): keyof typeof advice | undefined {
   const around = outwards(from);
   const parts = around.slice(0, around.indexOf(variable.scope)).flatMap((scope) => partOf(scope) ?? []);
-  const inProcess = parts.filter((part) => outwards(variable.scope).includes(processOf(part)));
-  if (inProcess.some(({ method }) => method === "loop")) return "loop";
+  const inWorkflow = parts.filter((part) => outwards(variable.scope).includes(workflowOf(part)));
+  if (inWorkflow.some(({ method }) => method === "loop")) return "loop";
   const reads = variable.references.filter((one) => one.isRead() && !isChange(one, variable));
   const isReadOutside = ({ scope }: Part) => reads.some((one) => !outwards(one.from).includes(scope));
-  return inProcess.some((part) => part.method === "step" && isReadOutside(part)) ? "step" : undefined;
+  return inWorkflow.some((part) => part.method === "step" && isReadOutside(part)) ? "step" : undefined;
 }
 
 function outwards(scope: Scope): Scope[] {
@@ -67,9 +67,9 @@ export function partOf(scope: Scope): Part | undefined {
 }
 
 /** The outermost function that gets a `p`. Variables outside of it do not belong to a workflow. */
-function processOf({ owner }: Part): Scope {
+function workflowOf({ owner }: Part): Scope {
   const outer = partOf(owner);
-  return outer ? processOf(outer) : owner;
+  return outer ? workflowOf(outer) : owner;
 }
 
 function isChange(reference: Reference, variable: Variable): boolean {
@@ -85,7 +85,7 @@ function isChange(reference: Reference, variable: Variable): boolean {
   return (kind === "collection" ? collectionMethods : listMethods).test(nameOf(member.property));
 }
 
-/** `connection ??= connect()` is done again when it is needed. */
+/** An assignment such as `connection ??= connect()` loses nothing, because it is repeated when it is needed. */
 function isLazy(node: Node | undefined): boolean {
   return node?.type === "AssignmentExpression" && node.operator === "??=";
 }

@@ -1,5 +1,5 @@
 /**
- * Makes the `p` of a scope: of the main function, a thread, or an iteration of a loop.
+ * Makes the `p` of a scope: of the main function, a branch, or an iteration of a loop.
  */
 import {
   beginPart,
@@ -66,7 +66,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
         throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
       const { epoch = 0 } = epochOf(run, scope);
       if (epoch < (run.data.defersFrom ?? 0)) return;
-      instance.compensations.push({ undo: compensation, scope });
+      instance.compensations.push({ execute: compensation, scope });
       step(run, { kind: "deferred" });
     },
     headers: run.headers,
@@ -220,10 +220,8 @@ function since(scope: Scope, { run, turns, settings }: Instance, version: string
 }
 
 function infoOf(instance: Instance): ProcessInfo {
-  const {
-    id,
-    workflow: { name, version },
-  } = instance.settings;
+  const { id, workflow } = instance.settings;
+  const { name, version } = workflow;
   const start = instance.run.journal.get(startSelect);
   const startedAt = readAs(start, "wait")?.firedAt ?? 0;
   const info = { id, name, key: id.slice(name.length + 1), version, startedAt };

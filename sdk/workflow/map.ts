@@ -1,5 +1,6 @@
 /**
- * `p.map`: a sliding window of branches. Each item is the branch with its own number, so its keys do not depend on timing.
+ * `p.map`: a sliding window of branches. Each item is the branch with its own number, so its keys do not depend on
+ * timing.
  */
 import { bytesReplacer } from "../values/json.js";
 import {
@@ -134,7 +135,7 @@ function stopItems({ path, branch }: Scope, instance: Instance): string[] {
 }
 
 function isCompensating({ run }: Instance): boolean {
-  return run.phase.is === "undoing";
+  return run.phase.is === "compensating";
 }
 
 function hasError({ run }: Instance, op: string): boolean {

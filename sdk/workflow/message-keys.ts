@@ -1,6 +1,6 @@
 /**
- * The idempotency keys of an object with `idempotencyKeys: "id"`. They follow from the ID of the message that it handles, and not
- * from the position of that message, which differs if a restore has lost messages.
+ * The idempotency keys of an object with `idempotencyKeys: "id"`. They follow from the ID of the message that it
+ * handles, and not from the position of that message, which differs if a restore has lost messages.
  */
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import type { RunningData } from "../../runs/format/run.js";

@@ -30,7 +30,8 @@ export function otherRun(
   workflow: WorkflowRef<never, unknown> | string,
   key = "",
 ): OtherRun<unknown, Untyped> {
-  const [id, declared] = typeof workflow === "string" ? [workflow, {}] : [runIdOf(workflow.name, key), workflow];
+  const id = typeof workflow === "string" ? workflow : runIdOf(workflow.name, key);
+  const declared = typeof workflow === "string" ? {} : workflow;
   return {
     id,
     tell: (name, value) => inboxes(scope, instance).tell(id, signalOf(declared, name), value),

@@ -5,6 +5,7 @@
  * Further writes need no `Data`, because the next worker looks for the end of each open stream. A step that publishes
  * once opens nothing, so even a worker that does not look for that end can follow it without a gap.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Outgoing } from "../interpreter/for-code.js";
 import { streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch, type Publisher, type Publishing } from "../../runs/format/run.js";
@@ -162,7 +163,10 @@ export class Outbox {
   /** Call this when the service has stored the values of {@link outgoing}. */
   stored({ lengths, count, publishing = {} }: Delivery, how: { readonly withData: boolean }): void {
     this.#lengths = lengths;
-    if (how.withData) [this.#publishing, this.#open] = [publishing, new Set(Object.keys(publishing.open ?? {}))];
+    if (how.withData) {
+      this.#publishing = publishing;
+      this.#open = new Set(Object.keys(publishing.open ?? {}));
+    }
     this.release(count);
   }
 
@@ -196,11 +200,11 @@ function dataOf(
 ): Pick<Outgoing, "streams" | "publishing"> {
   const left = [...steps].filter(([op]) => stateOf(op) !== "ended");
   const open = [...lengths].filter(([name]) => opened.has(name));
-  const publishing = {
-    ...(left.length > 0 && { steps: Object.fromEntries(left) }),
-    ...(open.length > 0 && { open: Object.fromEntries(open) }),
-    ...(voids.size > 0 && { voids: Object.fromEntries(voids) }),
-  };
+  const publishing = present({
+    steps: left.length > 0 ? Object.fromEntries(left) : undefined,
+    open: open.length > 0 ? Object.fromEntries(open) : undefined,
+    voids: voids.size > 0 ? Object.fromEntries(voids) : undefined,
+  });
   return {
     streams: Object.fromEntries([...lengths, ...open.map(([name, length]) => [name, offsetAfterGap(length)] as const)]),
     publishing: left.length + voids.size > 0 ? publishing : undefined,

@@ -1,6 +1,6 @@
 /**
- * Withdraws a receive that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these two
- * functions are replaced during a turn.
+ * Withdraws a receive that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these
+ * two functions are replaced during a turn.
  */
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { isPromiseOf } from "../../protocol/names.js";
@@ -42,7 +42,9 @@ export interface Race {
   open?: Open;
 }
 
-/** A receive that has lost a race must not take a value that nothing reads. If the code awaits it later, it waits again. */
+/**
+ * A receive that has lost a race must not take a value that nothing reads. If the code awaits it later, it waits again.
+ */
 export function withdrawAfterRace(race: Race, run: Run): boolean {
   const { op, open, scope } = race;
   race.lost += 1;

@@ -95,8 +95,8 @@ export async function recorded<T>(
 }
 
 /**
- * Notes the error if the run may refuse the value. At a plain channel only a `workflow()` may: the sender has been told that the
- * value has arrived, and the mistake may be in the receiver's schema.
+ * Notes the error if the run may refuse the value. At a plain channel only a `workflow()` may: the sender has been told
+ * that the value has arrived, and the mistake may be in the receiver's schema.
  */
 function noted(scope: Scope, instance: Instance, { chan }: Received<unknown>, error: object): unknown {
   const { run, schemaErrors, settings } = instance;

@@ -21,7 +21,8 @@ export function recorded(scope: Scope, instance: Instance): Recorded {
       if (start?.kind !== "spawn") return undefined;
       const hasDeadline = wait?.kind === "select" && wait.cases.some(({ Op }) => Op === caseOps.time);
       // The service has the deadline of a recorded wait. The duration only gives that wait the same cases.
-      const within = wait === undefined ? likely?.within : hasDeadline ? (likely?.within ?? "1 day") : undefined;
+      const recordedWithin = hasDeadline ? (likely?.within ?? "1 day") : undefined;
+      const within = wait === undefined ? likely?.within : recordedWithin;
       const called = {
         name: start.name,
         version: "",

@@ -61,8 +61,8 @@ export function request(scope: Scope, instance: Instance, name: string): Request
 }
 
 /**
- * The callers of the requests that this iteration has not answered get an error. If it has thrown and the run fails with that, the
- * requests stay open, because a retry continues with them.
+ * The callers of the requests that this iteration has not answered get an error. If it has thrown and the run fails
+ * with that, the requests stay open, because a retry continues with them.
  */
 export function endRequests({ unanswered }: Instance, iteration: Scope, { hasThrown = false } = {}): void {
   for (const [op, end] of unanswered) if (op.startsWith(`${iteration.path}.`)) end(hasThrown);

@@ -1,6 +1,6 @@
 /**
- * Lets a step find out whether its result can be stored, before it returns it. A result that the service refuses pauses the
- * run, which is wrong if an outside party decides its size.
+ * Lets a step find out whether its result can be stored, before it returns it. A result that the service refuses pauses
+ * the run, which is wrong if an outside party decides its size.
  */
 import type { Json } from "../../protocol/responses.js";
 import { inlineBytesMax, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";

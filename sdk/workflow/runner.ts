@@ -164,7 +164,7 @@ export class Runner {
         return this.instance.answer(turn.answer);
       case "cancel":
         return this.instance.cancel(turn.aborted, turn.error);
-      case "undo":
+      case "compensate":
         return this.#beginCompensation();
     }
   }

@@ -1,7 +1,8 @@
 /**
- * Calls the option `notes` of a step, and checks what it returns. A mistake there only causes a warning: it must not fail or
- * repeat a step that has done its work.
+ * Calls the option `notes` of a step, and checks what it returns. A mistake there only causes a warning: it must not
+ * fail or repeat a step that has done its work.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import type { StepNotes, StepSummary, Stored } from "../../runs/format/run.js";
 import { summarizeWithinLimit, summaryCopiesMax } from "../../runs/format/step-summary.js";
@@ -24,11 +25,11 @@ export function notesOf({ options }: StepCode, result: Stored): StepNotes | unde
   if (unknown !== undefined)
     throw new TypeError(`\`${unknown}\` is not a note: use \`hidden\`, \`summary\` or \`counts\``);
   if (typeof hidden !== "boolean") throw new TypeError("`hidden` must be true or false");
-  return {
-    ...(hidden && { hidden }),
-    ...(summary !== undefined && { summary: checkedSummary(summary, result) }),
-    ...(counts !== undefined && { counts: checkedCounts(counts) }),
-  };
+  return present({
+    hidden: hidden || undefined,
+    summary: summary === undefined ? undefined : checkedSummary(summary, result),
+    counts: counts === undefined ? undefined : checkedCounts(counts),
+  });
 }
 
 function checkedSummary(given: unknown, result: Stored): StepSummary {

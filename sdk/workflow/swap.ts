@@ -32,7 +32,7 @@ export class Swap {
     if (Reflect.set(holder, name, this.#last.wrapped)) this.#holder = holder;
   }
 
-  undo(): void {
+  restore(): void {
     if (this.#holder) Reflect.set(this.#holder, this.#name, this.#last?.real);
     this.#holder = undefined;
   }

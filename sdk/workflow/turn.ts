@@ -1,5 +1,6 @@
 /**
- * The turns of a run: in each, its code gets one answer and runs until it waits again. Only then may it ask for operations.
+ * The turns of a run: in each, its code gets one answer and runs until it waits again. Only then may it ask for
+ * operations.
  *
  * The code may await only its own operations. So everything that follows from one answer is done when the queue of
  * microtasks is empty. With setImmediate (Node, Bun, Deno), nothing else runs between two callbacks that are queued
@@ -14,7 +15,7 @@ import type { Completion } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
 import { catchEscapes, type Escapes } from "./escapes.js";
-import { callSite, placeOf, startWatching, stepSite, stopWatching, type Site } from "./guard.js";
+import { callSite, sourceLineOf, startWatching, stepSite, stopWatching, type Site } from "./guard.js";
 import { raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
 import { bugOf, isOutcome } from "./thrown.js";
@@ -77,7 +78,10 @@ export class Turns {
     }
   }
 
-  /** Runs `work` between this turn and the next, where it may wait for anything. Nothing else reaches the code meanwhile. */
+  /**
+   * Runs `work` between this turn and the next, where it may wait for anything. Nothing else reaches the code
+   * meanwhile.
+   */
   between<T>(work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#between = () =>
@@ -105,7 +109,7 @@ export class Turns {
     if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the run has ended`);
     const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.workflow, label, stepCode) : callSite();
     if (!this.#mayAsk) {
-      const when = `in a step, or after awaiting something that is not p's (${placeOf(stack)})`;
+      const when = `in a step, or after awaiting something that is not p's (${sourceLineOf(stack)})`;
       throw this.break(new SlctError("not_durable", `run ${this.#settings.id}: ${label} was asked for ${when}`));
     }
     this.#last = { label, stack };
@@ -126,10 +130,8 @@ export class Turns {
 
   /** Breaks the run, with a message that names both sides and the line of the code. */
   mismatch({ op, recorded, asked }: Mismatch): SlctError {
-    const [what, Place] =
-      asked === undefined
-        ? ["did not ask for anything there", this.last]
-        : [`now asks for "${asked}"`, placeOf(callSite())];
+    const what = asked === undefined ? "did not ask for anything there" : `now asks for "${asked}"`;
+    const Place = asked === undefined ? this.last : sourceLineOf(callSite());
     const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
     const message = `run ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
     const details = { Op: op, Recorded: recorded, ...(asked !== undefined && { Asked: asked }), Place };
@@ -139,13 +141,13 @@ export class Turns {
   /** The last operation that the code asked for, for messages. */
   get last(): string {
     if (this.#last === undefined) return "at its begin";
-    return `after "${this.#last.label}", ${placeOf(this.#last.stack)}`;
+    return `after "${this.#last.label}", ${sourceLineOf(this.#last.stack)}`;
   }
 
   /** Whether the code runs and has no open operation, so that it must be awaiting something else. */
   get #awaitsOther(): boolean {
     const { phase, open } = this.#run;
-    const runs = phase.is === "running" || phase.is === "undoing" || phase.is === "legacyCompensation";
+    const runs = phase.is === "running" || phase.is === "compensating" || phase.is === "legacyCompensation";
     return runs && open.size === 0 && this.#between === undefined;
   }
 
@@ -196,7 +198,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
       }
     });
     queueTask(() => {
-      for (const swap of raceSwaps) swap.undo();
+      for (const swap of raceSwaps) swap.restore();
       const error = watched ? stopWatching() : undefined;
       release?.();
       if (error) failure ??= { error };

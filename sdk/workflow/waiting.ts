@@ -34,7 +34,7 @@ import { endRefused, firstReading, recorded, screened, type Screening } from "./
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
 import { checkTimer } from "./durations.js";
-import { callSite, placeOf, withOrigin } from "./guard.js";
+import { callSite, sourceLineOf, withOrigin } from "./guard.js";
 import type { Instance } from "./instance.js";
 
 export type Waiting = Pick<
@@ -74,7 +74,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
         if (++selects !== 2) return;
         const advice = "It begins again with each select: for one time over several use p.deadline";
         instance.settings.warn(
-          `p.after(${JSON.stringify(duration)}) is selected twice (${placeOf(callSite())}). ${advice}`,
+          `p.after(${JSON.stringify(duration)}) is selected twice (${sourceLineOf(callSite())}). ${advice}`,
         );
       };
       return alone({ ...cases.after(duration), check }, nothing);
@@ -128,7 +128,9 @@ export function awaitable<Outcome, T>(
   return both;
 }
 
-/** A select that waits again, because the schema has refused a value. Its waits are numbered below its first operation. */
+/**
+ * A select that waits again, because the schema has refused a value. Its waits are numbered below its first operation.
+ */
 interface Again {
   /** When the select first began. Its timers keep counting from then. */
   readonly sinceMs: number;
@@ -222,7 +224,7 @@ function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodie
   const isBeside = (open: Open | undefined) =>
     open?.kind === "select" && open.branch === branch && received.has(onlyReceive(open));
   if (![...run.selects.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
-  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite())})`;
+  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${sourceLineOf(callSite())})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
 }
 
@@ -252,7 +254,7 @@ function operationOf(one: object): string {
   return (one as { readonly "~op"?: string })["~op"] ?? "";
 }
 
-/** Makes a case of a step or a thread. */
+/** Makes a case of a step or a branch. */
 export function running<T, P extends PromiseLike<T>>(
   one: P,
   { op, is: label }: Pick<Open, "op" | "is">,

@@ -18,7 +18,10 @@ import { workflowKinds } from "./options.js";
 export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext {
   readonly vars: Partial<D["vars"]>;
   inbox<T>(name: Channel<never, T>): Incoming<T>;
-  /** Takes the next signal with this name, even if it came long before. A value that fails the schema is refused and skipped. */
+  /**
+   * Takes the next signal with this name, even if it came long before. A value that fails the schema is refused and
+   * skipped.
+   */
   inbox<K extends keyof D["signals"] & string>(name: K): Incoming<SchemaOutput<D["signals"][K]>>;
   /** Takes a request of `run.ask`. A value that fails the schema is refused and skipped. */
   request<K extends keyof D["requests"] & string>(
@@ -37,7 +40,9 @@ export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext
   ): Promise<R>;
 }
 
-/** The `p` of a workflow that has these `signals`, `requests` and `vars` in its options: `ContextOf<typeof contract>`. */
+/**
+ * The `p` of a workflow that has these `signals`, `requests` and `vars` in its options: `ContextOf<typeof contract>`.
+ */
 export type ContextOf<Contract> = WorkflowContext<{
   signals: Contract extends { readonly signals: infer S extends Signals } ? S : Record<never, never>;
   requests: Contract extends { readonly requests: infer R extends Requests } ? R : Record<never, never>;
@@ -68,7 +73,8 @@ export interface Workflow<Input, Output, D extends Shape = Shape>
   extends ProcessDefinition<Input, Output>, WorkflowRef<Input, Output, D> {}
 
 /**
- * Defines a durable workflow: after a crash, its runs continue on another worker. `run` may wait and act only through `p`.
+ * Defines a durable workflow: after a crash, its runs continue on another worker. `run` may wait and act only through
+ * `p`.
  * ```ts
  * const order = workflow("order", { version: 1, signals: { approve: typed<boolean>() } }, async (p, id: string) => {
  *   if (await p.inbox("approve")) await p.step("ship", () => ship(id));
@@ -88,8 +94,8 @@ export function workflow<
   run: ((p: WorkflowContext<{ signals: S; requests: R; vars: Vars }>, input: Input) => PromiseLike<Output>) & Accepting,
 ): Workflow<Input, Output, { signals: S; requests: R; vars: Vars }>;
 /**
- * Names a workflow whose code is in another program, such as a Python worker, to start, call or schedule it. The first worker of
- * each run takes its newest version.
+ * Names a workflow whose code is in another program, such as a Python worker, to start, call or schedule it. The first
+ * worker of each run takes its newest version.
  * ```ts
  * const ship = workflow<Order, string>("ship");
  * ```
@@ -108,8 +114,7 @@ function defined(
   options: WorkflowOptions<never, Signals, Requests, Record<string, string>>,
   run: ProcessDefinition<never, unknown>["run"],
 ): WorkflowRef<never, unknown, Shape> {
-  const { signals, requests } = options;
-  const { labels } = options;
+  const { signals, requests, labels } = options;
   for (const [signal, schema] of Object.entries(signals ?? {})) checkSchema(name, `signals.${signal}`, schema);
   for (const [request, schemas] of Object.entries<Requests[string]>(requests ?? {}))
     checkRequest(name, request, schemas);

@@ -17,6 +17,7 @@ import { read, readResults, type Coding } from "../../values/coding.js";
 import { SlctError, ignoring } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 import { withJournal } from "../../values/stored.js";
+import { withOpenStatus } from "../earlier/lists.js";
 
 /** The most states in one page. The service also ends a page at a certain size. */
 const pageStates = 250;
@@ -43,12 +44,8 @@ export class Reader {
 
   /** Lists the open states. It is one list by ID, so that no run is missed because its status changes meanwhile. */
   async *open(filter: StateFilter): AsyncGenerator<StateOut> {
-    const open = { ...filter, status: "open" as const };
-    // Nodes up to 0.3 lack this filter.
-    const hasFilter = await this.#client
-      .listStates({ ...open, ...this.#call, limit: 1 })
-      .catch(ignoring("bad_request"));
-    for await (const state of this.#states(hasFilter ? open : filter)) if (isOpen(state)) yield state;
+    const narrowest = await withOpenStatus(this.#client, filter, this.#call);
+    for await (const state of this.#states(narrowest)) if (isOpen(state)) yield state;
   }
 
   /** Lists the states that have changed last, as long as `wantsMore` is true for their number so far. */

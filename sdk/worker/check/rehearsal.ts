@@ -1,5 +1,6 @@
 /**
- * Gives one stored run to the new code as a worker would, and says what goes wrong. No step runs, and no request is sent.
+ * Gives one stored run to the new code as a worker would, and says what goes wrong. No step runs, and no request is
+ * sent.
  */
 import type { StateOut } from "../../../protocol/responses.js";
 import { errorOf, isOperation, readAs } from "../../../runs/format/format.js";
@@ -110,7 +111,9 @@ export function retryOf(state: StateOut, done: DoneData, data: RunningData): Ret
   return { data: rewoundData(plan, outside), failed };
 }
 
-/** A stored run skips the first state of a loop, so a field that new code has added or renamed there is undefined in it. */
+/**
+ * A stored run skips the first state of a loop, so a field that new code has added or renamed there is undefined in it.
+ */
 export function lackingFields(first: unknown, stored: unknown): Problem | undefined {
   if (!isRecord(first) || first instanceof Date) return undefined;
   const has = (name: string) => isRecord(stored) && name in stored;

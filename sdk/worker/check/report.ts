@@ -1,5 +1,6 @@
 /**
- * The report of a check, and the grouping of runs that have the same problem. Its size does not grow with the number of runs.
+ * The report of a check, and the grouping of runs that have the same problem. Its size does not grow with the number of
+ * runs.
  */
 
 /** What a check has found. */

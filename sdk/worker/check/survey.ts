@@ -196,7 +196,10 @@ export class Survey {
     return { code: "no_version", text: `the code has no version ${version} of ${name}. ${advice}` };
   }
 
-  /** A task has no journal to fit. Workers can share a queue without sharing its activities, so a missing one is a warning. */
+  /**
+   * A task has no journal to fit. Workers can share a queue without sharing its activities, so a missing one is a
+   * warning.
+   */
   #task(read: Read): void {
     const queue = this.#options.definitions.find(({ name, task }) => task && name === read.data.process);
     if (queue === undefined) {

@@ -76,7 +76,7 @@ export class Usage {
   }
 
   /**
-   * The rollback that uses this version. Undefined also if a replay has found one of its two checks at further lines,
+   * The rollback that uses this version. Undefined even if a replay has found one of its two checks at further lines,
    * which are in other functions.
    */
   #rollbackOf(version: string): Rollback | undefined {

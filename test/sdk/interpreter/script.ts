@@ -53,7 +53,7 @@ export class Script {
         return this.#answer(turn.answer);
       case "cancel":
         return interrupt(this.run, turn.error).forEach((answer) => this.#answer(answer));
-      case "undo":
+      case "compensate":
         return step(this.run, { kind: "ended", outcome: { error: { message: this.#thrown } } });
       case "mismatch":
         return this.#break(turn.mismatch);

@@ -20,7 +20,7 @@ test.each(listTranscripts(import.meta.dirname))("%s", (name) => {
       .split(" | ")
       .map((branch) => branch.split(", "));
     world ??= new World(branches);
-    world.threads = branches;
+    world.branches = branches;
     return "";
   });
   expect(world).toBeDefined();
@@ -43,8 +43,8 @@ function work(world: World): Happening[] {
   const happened = world.advance();
   const last = happened.at(-1);
   const hasKnown = last === undefined && world.script.run.unstored.ended.size > 0 && before === world.running.size;
-  const goesOn = hasKnown || last?.kind === "refused" || (last?.kind === "stored" && last.keepsLock);
-  return goesOn ? [...happened, ...work(world)] : happened;
+  const continues = hasKnown || last?.kind === "refused" || (last?.kind === "stored" && last.keepsLease);
+  return continues ? [...happened, ...work(world)] : happened;
 }
 
 function show(one: Happening): string {
@@ -56,7 +56,7 @@ function show(one: Happening): string {
     case "broken":
       return `broken: ${one.message}`;
     case "stored":
-      return [one.keepsLock ? "checkpoint" : "put back", ...showCommit(one.commit)].join("\n  ");
+      return [one.keepsLease ? "checkpoint" : "put back", ...showCommit(one.commit)].join("\n  ");
   }
 }
 

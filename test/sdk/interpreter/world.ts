@@ -19,7 +19,7 @@ const first = { ...formatFor({}), process: "order", version: "1", seed: "0".repe
 
 export type Happening =
   | { readonly kind: "started"; readonly due: DueStep }
-  | { readonly kind: "stored"; readonly commit: Commit; readonly keepsLock: boolean }
+  | { readonly kind: "stored"; readonly commit: Commit; readonly keepsLease: boolean }
   | { readonly kind: "refused"; readonly refusal: Refusal["kind"]; readonly remedy: string }
   | { readonly kind: "broken"; readonly message: string };
 
@@ -35,13 +35,13 @@ export class World {
   readonly closed = new Set<string>();
   #nowMs = 0;
   // ---- the worker
-  threads: Branches;
+  branches: Branches;
   script: Script;
   /** Operations of the attempts that run. */
   readonly running = new Set<string>();
 
   constructor(branches: Branches) {
-    this.threads = branches;
+    this.branches = branches;
     this.script = this.replay();
     this.fire("start");
   }
@@ -50,7 +50,7 @@ export class World {
   replay(): Script {
     const registered = new Map([...this.selects].map(([id, cases]) => [id, labelOfBodies(cases)]));
     const origin: Origin = { ...head, data: this.data as RunningData, vars: {}, registered };
-    return new Script(origin, this.threads);
+    return new Script(origin, this.branches);
   }
 
   /** The service chooses the only case of a select. */
@@ -76,31 +76,31 @@ export class World {
     this.deliver(undefined, true);
   }
 
-  commit(keepsLock = true): Commit {
-    return commitOf(this.script.run, { outgoing: { published: new Map() }, keepsLock, labels: {} });
+  commit(keepsLease = true): Commit {
+    return commitOf(this.script.run, { outgoing: { published: new Map() }, keepsLease, labels: {} });
   }
 
   /** Does the one thing that is ready. */
   advance(): Happening[] {
     const ready = takeReady(this.script.run);
     if (ready.kind === "broken") return [{ kind: "broken", message: ready.error.message }];
-    if (ready.kind === "store") return this.#store(ready.keepsLock);
+    if (ready.kind === "store") return this.#store(ready.keepsLease);
     const fresh = ready.start.filter(({ step, known }) => !known && !this.running.has(step.op));
     for (const { step } of fresh) this.running.add(step.op);
     for (const { step, known } of ready.start) if (known) this.endAttempt(step.op, known);
     return fresh.map((due) => ({ kind: "started", due }));
   }
 
-  #store(keepsLock: boolean): Happening[] {
+  #store(keepsLease: boolean): Happening[] {
     const { run } = this.script;
-    const commit = this.commit(keepsLock);
+    const commit = this.commit(keepsLease);
     const happened: Happening[] = [];
     let sent = commit;
     for (const refusal of this.#refusals(commit.request.body)) {
       const remedy = remedyFor(run, sent, refusal);
       happened.push({ kind: "refused", refusal: refusal.kind, remedy: remedy.kind });
       if (remedy.kind === "rewind") {
-        this.script = new Script({ ...head, ...remedy.rewind.origin }, this.threads);
+        this.script = new Script({ ...head, ...remedy.rewind.origin }, this.branches);
         this.deliver([...remedy.rewind.results]);
         return happened;
       }
@@ -115,7 +115,7 @@ export class World {
     for (const chan of closedBy(body)) this.closed.add(chan);
     this.data = body.Data as RunData;
     this.script.step({ kind: "stored", commit });
-    return [...happened, { kind: "stored", commit: sent, keepsLock }];
+    return [...happened, { kind: "stored", commit: sent, keepsLease }];
   }
 
   #refusals(body: Request["body"]): Refusal[] {

@@ -57,13 +57,13 @@ class Story {
     if (call === undefined) throw new Error(`there is no request ${request}`);
     if (how === "unanswered" || how === "unreachable") return { kind: how, request };
     this.#calls.delete(request);
-    if (how === "error") return { kind: "answered", request, outcome: { error: errorOf(words) } };
+    if (how === "error") return { kind: "responded", request, outcome: { error: errorOf(words) } };
     const parts = words.length === 0 ? [] : words.join(" ").split(", ");
     const states = parts.map((part) => this.#state(part.split(" ")));
     const stored = { Version: ++this.#version, UpdatedAt: this.#nowMs, LockUntil: this.#nowMs + 4000 };
     const response =
       call.kind === "poll" ? states : call.kind === "leases" ? { Leases: states } : (states[0] ?? stored);
-    return { kind: "answered", request, outcome: { response } };
+    return { kind: "responded", request, outcome: { response } };
   }
 
   #state([ID = "", Lock = "", ...words]: string[]): StateOut {
@@ -104,7 +104,7 @@ function runEventOf([kind, ...words]: string[]): RunEvent {
   return {
     kind: "store",
     patch: { Data: Number(op) },
-    keepsLock: kind === "checkpoint",
+    keepsLease: kind === "checkpoint",
     ...(kind === "end" && { next: "never" }),
   };
 }
@@ -131,8 +131,8 @@ function lineOf(effect: Effect): string | undefined {
 }
 
 function callText(call: Call): string {
-  const { id, lock, max, leaseMs, waitMs, delayMs, details, patch, keepsLock } = call as Record<string, unknown>;
-  const kind = call.kind !== "store" ? call.kind : keepsLock ? "checkpoint" : "put-back";
+  const { id, lock, max, leaseMs, waitMs, delayMs, details, patch, keepsLease } = call as Record<string, unknown>;
+  const kind = call.kind !== "store" ? call.kind : keepsLease ? "checkpoint" : "put-back";
   const values = Object.entries({ max, lease: leaseMs, wait: waitMs, delay: delayMs, details, patch });
   const named = values.flatMap(([name, value]) => (value ? `${name}=${JSON.stringify(value)}` : []));
   const once = call.kind === "store" && call.once.by !== "key" && `once by ${Object.values(call.once).join(" ")}`;

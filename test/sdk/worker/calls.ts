@@ -18,7 +18,7 @@ export function signedCall(state: StateOut, secrets: readonly string[], atMs: nu
   return new Request("http://app/slct", { method: "POST", body, headers });
 }
 
-/** One delivery, put back if the response is a state. */
+/** One delivery, committed if the response is a state. */
 export async function callOnce(cluster: TestCluster, handler: Handler, id: string): Promise<number> {
   const state = await cluster.client.takeLock(id);
   const response = await handler(signedCall(state, [secret], cluster.time.now()));

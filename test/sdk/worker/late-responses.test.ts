@@ -1,4 +1,4 @@
-/** Requests and answers of a worker that come late, when it has given up the state already. */
+/** Requests and responses of a worker that come late, when it has given up the state already. */
 import { expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { workflow, worker } from "../../../sdk/sdk.js";

@@ -44,9 +44,9 @@ describe("p.log", () => {
     const { result } = await start(
       async (p) => {
         p.log.info("begin", { total: 3 });
-        const thread = p.go(async (p) => {
+        const branch = p.go(async (p) => {
           await p.sleep("1s");
-          p.log.debug("in a thread");
+          p.log.debug("in a branch");
         });
         await p.loop(0, async (n, p) => {
           p.log.info(`round ${n}`);
@@ -54,14 +54,14 @@ describe("p.log", () => {
           await p.step("work", (step) => step.log.info("in a step"));
           return n === 2 ? p.done() : n + 1;
         });
-        await thread;
+        await branch;
         p.log.warn("end");
       },
       { logger },
     );
     await cluster.complete(result());
     const round = (n: number) => [`round ${n}`, "in a step"];
-    expect(texts().sort()).toEqual(["begin", "end", "in a thread", ...[0, 1, 2].flatMap(round)].sort());
+    expect(texts().sort()).toEqual(["begin", "end", "in a branch", ...[0, 1, 2].flatMap(round)].sort());
     const own = { processId: "test/1", process: "test", version: "1" };
     expect(lines[0]).toEqual(["info", "begin", { total: 3, ...own }]);
     expect(lines.find(([, text]) => text === "in a step")?.[2]).toEqual({ ...own, step: "work", attempt: 1 });
@@ -114,15 +114,15 @@ describe("p.log", () => {
       async (p) => {
         const ring: Record<string, unknown> = { n: 10n, password: undefined };
         p.log.info("paid\n[ERROR] forged \u001b[31m", { ring: Object.assign(ring, { ring }) });
-        p.log.error("no answer from http://ada:secret@host/x", new TypeError("fetch\nfailed"));
+        p.log.error("no response from http://ada:secret@host/x", new TypeError("fetch\nfailed"));
         await p.sleep("1s");
       },
       { logger: new Console(stream) },
     );
     await cluster.complete(result());
     expect(written).toEqual([
-      expect.stringMatching(/^process test\/1 \(version 1\): paid \[ERROR\] forged \[31m \{"ring":\{"n":"10".*\}\}\n$/),
-      'process test/1 (version 1): no answer from http://host/x {"err":{"message":"fetch\\nfailed"}}\n',
+      expect.stringMatching(/^run test\/1 \(version 1\): paid \[ERROR\] forged \[31m \{"ring":\{"n":"10".*\}\}\n$/),
+      'run test/1 (version 1): no response from http://host/x {"err":{"message":"fetch\\nfailed"}}\n',
     ]);
     const broken = () => {
       throw new Error("disk full");
@@ -149,7 +149,7 @@ describe("a line for each failure", () => {
     await cluster.complete(result().catch(() => undefined));
     const stack: unknown = expect.stringContaining("log.test.ts");
     const own = { processId: "test/1", process: "test", version: "1", stack };
-    const at = "process test/1 (version 1)";
+    const at = "run test/1 (version 1)";
     const again = "failed and will be tried again: fetch failed: connect ECONNREFUSED";
     expect(lines).toEqual([
       ["warn", `${at}, step fetch, attempt 1 ${again}`, { ...own, step: "fetch", attempt: 1 }],
@@ -170,8 +170,8 @@ describe("a line for each failure", () => {
     const { result } = await start((p) => p.call(charge, null), { logger });
     await cluster.complete(result().catch(() => undefined));
     expect(texts()).toEqual([
-      expect.stringMatching(/^process bank\/\w+ \(version 1\) failed in step charge, attempt 1: no$/),
-      "process test/1 (version 1) failed: no",
+      expect.stringMatching(/^run bank\/\w+ \(version 1\) failed in step charge, attempt 1: no$/),
+      "run test/1 (version 1) failed: no",
     ]);
     let aborts = 0;
     let begun = 0;
@@ -197,9 +197,16 @@ describe("a line for each failure", () => {
     for (let n = 0; n < 50; n++) await cluster.client.start(many, null, { id: `${n}` });
     await cluster.advance("2m");
     expect(texts().length).toBe(11);
-    expect(texts().at(-1)).toMatch(
-      /^process many\/\d+ \(version 1\) failed: sold out \(the last of 40 more like this\)$/,
-    );
+    expect(texts().at(-1)).toMatch(/^run many\/\d+ \(version 1\) failed: sold out \(the last of 40 more like this\)$/);
+  });
+
+  test("says its old noun for a run if the worker has the deprecated option", async () => {
+    const warnings: string[] = [];
+    const order = workflow("order", { version: 1 }, () => Promise.reject(new Failure("sold out")));
+    cluster.worker({ processes: [order], warn: (text) => void warnings.push(text) });
+    await cluster.client.start(order, null, { id: "1" });
+    await until(() => warnings.length > 0);
+    expect(warnings).toEqual(["process order/1 (version 1) failed: sold out"]);
   });
 
   test("is JSON with pino, and text for `warn`", async () => {
@@ -208,7 +215,7 @@ describe("a line for each failure", () => {
     const { result } = await start(failing, { logger: pino(stream), warn: (text) => void warnings.push(text) });
     await cluster.complete(result().catch(() => undefined));
     const last = JSON.parse(written.at(-1) ?? "") as object;
-    const msg = "process test/1 (version 1) failed: sold out (sold_out)";
+    const msg = "run test/1 (version 1) failed: sold out (sold_out)";
     expect(last).toMatchObject({
       level: 40,
       processId: "test/1",

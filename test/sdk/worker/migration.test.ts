@@ -23,11 +23,11 @@ type Body = (n: number, p: LoopContext) => Promise<number | LoopDone<number>>;
 /** A cart in a loop of the main function, in a branch, and in a loop within a loop. */
 const places = {
   "a loop": (version: number, body: Body) => workflow<null, number>("cart", options(version), (p) => p.loop(0, body)),
-  "a thread": (version: number, body: Body) =>
+  "a branch": (version: number, body: Body) =>
     workflow<null, number>("cart", options(version), async (p) => {
-      const thread = p.go((p) => p.loop(0, body));
+      const branch = p.go((p) => p.loop(0, body));
       await p.recv("go on");
-      return thread;
+      return branch;
     }),
   "a loop within a loop": (version: number, body: Body) =>
     workflow<null, number>("cart", options(version), (p) =>
@@ -111,7 +111,7 @@ describe("an event of the old code", () => {
   });
 
   test("is taken once if it comes while the run moves", async () => {
-    const cart = places["a thread"];
+    const cart = places["a branch"];
     const old = cluster.worker({ workflows: [cart(1, add)] });
     const started = await cluster.client.start(cart(1, add), null);
     await cluster.untilQuiescent();
@@ -146,7 +146,7 @@ describe("an event of the old code", () => {
       const r = await p.select({ end: p.recv("end"), renew: p.after("30 days") });
       return p.done(r.tag === "renew" ? n + 1 : -1);
     };
-    const cart = places["a thread"];
+    const cart = places["a branch"];
     const old = cluster.worker({ workflows: [cart(1, renew)] });
     const started = await cluster.client.start(cart(1, renew), null);
     await cluster.untilQuiescent();

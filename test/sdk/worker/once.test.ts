@@ -1,7 +1,7 @@
 /** Stores take effect once, though the service remembers no response for them. */
 import { expect, test } from "vitest";
 import type { Fetch } from "../../../sdk/client.js";
-import { workflow, worker } from "../../../sdk/sdk.js";
+import { typed, workflow, worker } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -11,7 +11,7 @@ const steps = 6;
 /** Runs steps that each publish a value. A signal comes during the third. @returns the stores that had a Request-Id */
 async function play(send: Fetch): Promise<string[]> {
   const [done, remembered]: [number[], string[]] = [[], []];
-  const job = workflow<null, unknown>("job", { version: 1 }, async (p) => {
+  const job = workflow("job", { version: 1, signals: { go: typed<string>() } }, async (p) => {
     const signal = p.go((p) => p.select({ go: p.inbox("go") }));
     for (let n = 0; n < steps; n++)
       await p.step("work", async (s) => {
@@ -24,7 +24,7 @@ async function play(send: Fetch): Promise<string[]> {
   });
   const fetch: Fetch = (url, init) => {
     if (new Headers(init.headers).has("request-id"))
-      remembered.push(/"Hold"/.test(init.body as string) ? "checkpoint" : "put-back");
+      remembered.push(/"Hold"/.test(init.body as string) ? "checkpoint" : "final commit");
     return init.method === "PATCH" ? send(url, init) : cluster.fetch(url, init);
   };
   const warnings: string[] = [];
@@ -39,8 +39,8 @@ async function play(send: Fetch): Promise<string[]> {
   return remembered;
 }
 
-test("only a wait, and the checkpoint after a new result, leave a remembered answer", async () => {
-  expect(await play(cluster.fetch)).toEqual(["checkpoint", "put-back"]);
+test("only a wait, and the checkpoint after a new result, leave a remembered response", async () => {
+  expect(await play(cluster.fetch)).toEqual(["checkpoint", "final commit"]);
 });
 
 test("each first response is lost", async () => {

@@ -30,9 +30,9 @@ describe("what a run commits", () => {
     });
     await cluster.untilQuiescent();
     expect(warnings.map((text) => text.replace(/;.*/, ""))).toEqual([
-      "run large/1 puts back 601 KiB, most of it step fetch 1 (operation 3) with 601 KiB",
-      "run large/1 puts back 1201 KiB, most of it step fetch 3 (operation 5) with 1201 KiB",
-      "run large/1 puts back 2101 KiB, most of it step fetch 6 (operation 8) with 2101 KiB",
+      "run large/1 commits 601 KiB, most of it step fetch 1 (operation 3) with 601 KiB",
+      "run large/1 commits 1201 KiB, most of it step fetch 3 (operation 5) with 1201 KiB",
+      "run large/1 commits 2101 KiB, most of it step fetch 6 (operation 8) with 2101 KiB",
     ]);
   });
 
@@ -65,7 +65,7 @@ describe("what a run commits", () => {
     };
     await start(fetch, encrypted(new Uint8Array(32)));
     await cluster.untilQuiescent();
-    expect(warnings[0]).toMatch(/^run large\/1 puts back 66\d KiB, most of it step fetch/);
+    expect(warnings[0]).toMatch(/^run large\/1 commits 66\d KiB, most of it step fetch/);
   });
 });
 

@@ -24,7 +24,7 @@ const own = (status: number, code: string, detail: string, instance?: string) =>
 
 type Gateway = (url: URL, method: string | undefined, body: string) => Response | Promise<never> | false;
 
-/** Starts a worker for which `gateway` answers some requests. @returns what the worker says */
+/** Starts a worker for which `gateway` responds to some requests. @returns what the worker says */
 function behind(gateway: Gateway, options: Partial<WorkerOptions> = {}, endpoints = ["http://slct"]): string[] {
   const texts: string[] = [];
   const fetch: Fetch = async (url, init) =>
@@ -111,7 +111,7 @@ describe("a token that allows no further wait", () => {
   });
 });
 
-describe("a state whose Data names another process than its ID is not run", () => {
+describe("a state whose Data names another workflow than its ID is not run", () => {
   const paid: unknown[] = [];
   const pay = workflow("pay", { version: 1 }, (p) => p.step("transfer", () => paid.push(p.info.id)));
   const report = workflow("pay.report", { version: 1 }, () => Promise.resolve(null));

@@ -1,5 +1,5 @@
 /**
- * A run replayed from what `GET /state/{id}` answers: its trace, or where code and journal part.
+ * A run replayed from what `GET /state/{id}` returns: its trace, or where code and journal part.
  */
 import { describe, expect, test } from "vitest";
 import type { StateOut } from "../../../sdk/client.js";

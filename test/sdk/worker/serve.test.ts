@@ -25,7 +25,7 @@ async function served<T>(run: (p: ProcessContext) => Promise<T>, options: Partia
   return { id, handler, warnings, result: () => cluster.client.result<T>(id, { wait: 0 }) };
 }
 
-describe.each(["with its answer", "by requests"])("everything is stored %s", (how) => {
+describe.each(["with its response", "by requests"])("everything is stored %s", (how) => {
   const options = (): Partial<ServeOptions> => (how === "by requests" ? { client: cluster.client } : {});
   const status = how === "by requests" ? 204 : 200;
 

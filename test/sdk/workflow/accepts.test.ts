@@ -64,7 +64,7 @@ const alone = workflow(
 );
 const pay = activity<number, number>("bank", "pay", { accepts: positive });
 const caller = workflow("caller", { version: 1 }, (p, [which, n]: [string, number]) => {
-  const refs = { service: shop.handlers.take, object: account.of("a").take, process: alone, activity: pay };
+  const refs = { service: shop.handlers.take, object: account.of("a").take, workflow: alone, activity: pay };
   const ref = refs[which as keyof typeof refs];
   return n > 0 ? p.call(ref, n) : p.spawn(ref, n).result;
 });
@@ -84,7 +84,7 @@ test("W21 a wrong input fails its run, whoever calls", async () => {
   for (const ref of [shop.handlers.take, account.of("a").take, alone]) {
     await expect(call(ref, -5)).rejects.toMatchObject(refused);
   }
-  for (const which of ["service", "object", "process", "activity"]) {
+  for (const which of ["service", "object", "workflow", "activity"]) {
     await expect(call(caller, [which, -5])).rejects.toMatchObject(refused);
     await expect(call(caller, [which, 5])).resolves.toBe(5);
   }

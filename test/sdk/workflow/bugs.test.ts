@@ -43,9 +43,9 @@ describe("W19 an error that is no Failure pauses the run, and no step runs again
   test.each<[string, (p: ProcessContext, length: () => number) => PromiseLike<unknown>]>([
     ["at once after a step", (_, length) => Promise.resolve().then(length)],
     ["later", (p, length) => p.sleep("1m").then(length)],
-    ["in a thread", (p, length) => p.go((p) => p.sleep("1m").then(length))],
+    ["in a branch", (p, length) => p.go((p) => p.sleep("1m").then(length))],
     [
-      "in a thread that nobody awaits",
+      "in a branch that nobody awaits",
       (p, length) => (void p.go(() => Promise.resolve().then(length)), p.sleep("1m").then(() => 0)),
     ],
     ["in a loop", (p, length) => p.loop(0, async (n, p) => (await p.step("n", () => n), p.done(length())))],
@@ -55,7 +55,7 @@ describe("W19 an error that is no Failure pauses the run, and no step runs again
     expect(paused.PausedReason).toMatch(/^its code threw TypeError: Cannot read .*'name'\) \(bugs\.test\.ts:\d+\) at /);
     expect(warnings).toEqual([
       expect.stringMatching(
-        /^process order\/1 \(version 1\) is paused: its code threw TypeError: .+ \(bugs\.test\.ts:\d+\) \(bug\)$/,
+        /^run order\/1 \(version 1\) is paused: its code threw TypeError: .+ \(bugs\.test\.ts:\d+\) \(bug\)$/,
       ),
     ]);
     expect([result, charges]).toEqual([0, 1]);

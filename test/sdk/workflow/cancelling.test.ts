@@ -121,12 +121,12 @@ describe("a cancellation during a step", () => {
   test("comes with the error of the branch that it met", async () => {
     const log: string[] = [];
     const result = await cancelled(async (p, long) => {
-      const thread = p.go(async (p) => {
+      const branch = p.go(async (p) => {
         await long(p);
         await p.sleep("1h");
       });
       try {
-        await thread;
+        await branch;
       } finally {
         await p.step("clean up", () => void log.push("clean"));
       }

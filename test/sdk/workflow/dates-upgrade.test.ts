@@ -31,7 +31,7 @@ test.each([
   });
   const started = await cluster.client.start(dunning);
   for (const age of workers.split(" ")) {
-    const worker = age === "old" ? oldWorker([dunning]) : quietWorker({ processes: [dunning] });
+    const worker = age === "old" ? oldWorker([dunning]) : quietWorker({ workflows: [dunning] });
     await cluster.complete(cluster.client.send("next", null, { wait: "1m" }));
     await cluster.untilQuiescent();
     await cluster.complete(worker.stop());
@@ -48,7 +48,7 @@ test("an object that a released worker has begun gets dates from its next versio
     ["new", 2],
   ] as const) {
     const box = (age === "old" ? released : sdk).object("box", { version }, { initial: () => 0, handlers: { look } });
-    const worker = age === "old" ? oldWorker(box.processes) : quietWorker({ processes: box.processes });
+    const worker = age === "old" ? oldWorker(box.processes) : quietWorker({ workflows: box.processes });
     const client =
       age === "old"
         ? released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time })

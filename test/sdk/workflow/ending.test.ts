@@ -91,10 +91,10 @@ describe("cancellation", () => {
   test("interrupts what is waited for; cleaning up may wait again", async () => {
     const compensated: string[] = [];
     const { id, result } = await start(async (p) => {
-      p.defer(async () => void compensated.push(await p.step("undo first", () => "first")));
+      p.defer(async () => void compensated.push(await p.step("compensate first", () => "first")));
       p.defer(async () => {
         await p.sleep("1s");
-        compensated.push(await p.step("undo second", () => "second"));
+        compensated.push(await p.step("compensate second", () => "second"));
       });
       try {
         await p.recv("never");
@@ -205,7 +205,7 @@ describe("compensating", () => {
       for (const n of [1, 2, 3]) {
         await p.step(`do ${n}`, () => n);
         p.defer(async () => {
-          compensated.push(await p.step(`undo ${n}`, () => n));
+          compensated.push(await p.step(`compensate ${n}`, () => n));
           if (n === 2) throw new Error("stuck");
         });
       }

@@ -96,7 +96,7 @@ describe("channels of runs that are forgotten", () => {
     await cluster.client.cancel(waits.id);
   });
 
-  test("so that another process may begin under the same ID", async () => {
+  test("so that another run may begin under the same ID", async () => {
     cluster.worker({ workflows: [quick] });
     const first = await cluster.client.start(quick, "first", { id: "a" });
     await cluster.untilQuiescent();

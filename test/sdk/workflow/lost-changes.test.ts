@@ -88,7 +88,7 @@ const anything: StandardSchema = { "~standard": { version: 1, vendor: "test", va
 const checked = accepts(anything, handlers.sum);
 const options = { version: 1 };
 
-test.each<[string, WorkerOptions["processes"]]>([
+test.each<[string, WorkerOptions["workflows"]]>([
   ["plain", [workflow("plain", options, handlers.sum)]],
   ["checked", [workflow("checked", options, checked)]],
   ["shop.sum", service("shop", options, { sum: checked }).workflows],

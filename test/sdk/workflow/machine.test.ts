@@ -69,7 +69,7 @@ const order: ProcessDefinition<string, string> = machine<string, Order, string>(
 
 async function start(item: string) {
   charges = 0;
-  cluster.worker({ processes: [order], cached: 0 });
+  cluster.worker({ workflows: [order], cached: 0 });
   const started = await cluster.client.start(order, item, { id: "1" });
   await cluster.untilQuiescent();
   return { id: started.id, result: () => cluster.client.result(started) };
@@ -129,7 +129,7 @@ describe("a machine", () => {
         states: { closed: wait({ select: () => ({ open: recv("open") }), on: { open: () => end("open") } }) },
       },
     );
-    cluster.worker({ processes: [door] });
+    cluster.worker({ workflows: [door] });
     const started = await cluster.client.start(door, null);
     await cluster.client.cancel(started.id, "locked");
     await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "cancelled", message: "locked" });
@@ -156,7 +156,7 @@ describe("a machine", () => {
         cancelled: (data) => goto("filing", `${data}, not sent`),
       },
     );
-    cluster.worker({ processes: [mail], newsAfter: 0 });
+    cluster.worker({ workflows: [mail], newsAfter: 0 });
     const started = await cluster.client.start(mail, null);
     await until(() => begun);
     await cluster.client.cancel(started.id);
@@ -183,7 +183,7 @@ describe("a machine", () => {
         cancelled: () => end("cancelled"),
       },
     );
-    cluster.worker({ processes: [shop], newsAfter: 0 });
+    cluster.worker({ workflows: [shop], newsAfter: 0 });
     const started = await cluster.client.start(shop, null);
     await until(() => begun);
     await cluster.client.cancel(started.id);
@@ -208,7 +208,7 @@ describe("a machine", () => {
         },
       },
     );
-    cluster.worker({ processes: [lamp], cached: 0 });
+    cluster.worker({ workflows: [lamp], cached: 0 });
     const [own, other] = [await cluster.client.start(lamp, null), await cluster.client.start(lamp, "mine")];
     const shown = async () => [await cluster.client.vars(own.id), await cluster.client.vars(other.id)];
     await cluster.untilQuiescent();
@@ -250,9 +250,7 @@ test("workers of version 0.1.0 and of today run a machine in turn", async () => 
   for (const of of [released, sdk, sdk, released, sdk]) {
     const workflows = [counting(of)];
     const worker =
-      of === released
-        ? released.worker({ client, clock, processes: workflows })
-        : cluster.worker({ processes: workflows });
+      of === released ? released.worker({ client, clock, processes: workflows }) : cluster.worker({ workflows });
     await cluster.advance("1m");
     shown.push(await cluster.client.vars(started.id));
     await cluster.complete(worker.stop());

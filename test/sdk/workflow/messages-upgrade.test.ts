@@ -12,8 +12,8 @@ const released = (await import(new URL("../../released/0.1.0/build/sdk.js", impo
 useTestCluster({ namespace: undefined });
 
 /** The same program with one of the two versions. */
-function program({ object, process }: typeof sdk) {
-  const list = object(
+function program(release: typeof sdk) {
+  const list = release.object(
     "list",
     { version: 1 },
     {
@@ -26,16 +26,16 @@ function program({ object, process }: typeof sdk) {
       },
     },
   );
-  const caller = process("caller", { version: 1 }, async (p) => [
+  const caller = release.process("caller", { version: 1 }, async (p) => [
     await p.call(list.of("a").add, "x", { id: "1" }),
     await p.call(list.of("b").add, "y", { id: "1" }),
   ]);
-  return { list, caller, processes: [caller, ...list.processes] };
+  return { list, caller, workflows: [caller, ...list.processes] };
 }
 
 function oldWorker() {
   const client = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
-  return released.worker({ client, clock: cluster.time, processes: program(released).processes });
+  return released.worker({ client, clock: cluster.time, processes: program(released).workflows });
 }
 
 const go = () => cluster.client.send("go", null, { wait: "1m" });
@@ -43,11 +43,11 @@ const go = () => cluster.client.send("go", null, { wait: "1m" });
 test("a call that an old worker made keeps its ID", async () => {
   const { client } = cluster;
   const old = oldWorker();
-  const { caller, processes: workflows } = program(sdk);
+  const { caller, workflows } = program(sdk);
   const started = await client.start(caller);
   await cluster.untilQuiescent();
   await cluster.complete(old.stop());
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await cluster.complete(go());
   await cluster.complete(go());
   expect(await client.result(started)).toEqual([1, 1]);
@@ -57,8 +57,8 @@ test("a call that an old worker made keeps its ID", async () => {
 
 test("an old worker goes on with a message, and leaves a caller that it cannot understand", async () => {
   const { client } = cluster;
-  const { list, caller, processes: workflows } = program(sdk);
-  const today = cluster.worker({ processes: workflows });
+  const { list, caller, workflows } = program(sdk);
+  const today = cluster.worker({ workflows });
   const called = await client.start(caller);
   await cluster.untilQuiescent();
   await cluster.complete(today.stop());
@@ -68,7 +68,7 @@ test("an old worker goes on with a message, and leaves a caller that it cannot u
   await cluster.complete(go());
   expect(await client.result(sent)).toBe(1);
   await cluster.complete(old.stop());
-  cluster.worker({ processes: workflows });
+  cluster.worker({ workflows });
   await cluster.complete(go());
   expect(await client.result(called)).toEqual([1, 1]);
 });

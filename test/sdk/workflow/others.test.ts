@@ -34,21 +34,21 @@ describe("branches", () => {
     const { result } = await start(async (p) => {
       void p.go(async (p) => {
         await p.sleep("1s");
-        throw new Failure("broken", { code: "thread" });
+        throw new Failure("broken", { code: "branch" });
       });
       await p.recv("never");
     });
     await cluster.advance("1s");
-    await expect(result()).rejects.toMatchObject({ code: "thread", message: "broken" });
+    await expect(result()).rejects.toMatchObject({ code: "branch", message: "broken" });
   });
 
   test("an error that is awaited is the awaiter's", async () => {
     const { result } = await start(async (p) => {
-      const thread = p.go(async (p): Promise<string> => {
+      const branch = p.go(async (p): Promise<string> => {
         await p.sleep("1s");
         throw new Failure("broken");
       });
-      return thread.then(
+      return branch.then(
         () => "fine",
         (error: Error) => `caught: ${error.message}`,
       );

@@ -4,7 +4,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { createClient } from "../../../sdk/client.js";
 import type * as sdk from "../../../sdk/sdk.js";
-import { activity, Failure, implement, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { failureOf, until } from "../cluster-fixture.js";
 
@@ -20,9 +20,9 @@ const note = (p: ProcessContext, what: string) => p.step(what, () => void log.pu
 async function failing(p: ProcessContext): Promise<void> {
   p.defer(async () => {
     await p.sleep("1h");
-    await note(p, "undo");
+    await note(p, "compensate");
     await p.sleep("1h");
-    await note(p, "undone");
+    await note(p, "compensated");
   });
   void p.go(async (p) => {
     await p.sleep("20m");
@@ -47,23 +47,23 @@ test.each<{ workers: ["old" | "new", number][]; logged: string }>([
       ["old", 10],
       ["new", 200],
     ],
-    logged: "charge, ship, bill, undo, undone",
+    logged: "charge, ship, bill, compensate, compensated",
   },
   {
     workers: [
       ["old", 40],
       ["new", 200],
     ],
-    logged: "charge, ship, bill, undo, undone",
+    logged: "charge, ship, bill, compensate, compensated",
   },
   {
     workers: [
       ["old", 70],
       ["new", 200],
     ],
-    logged: "charge, ship, bill, undo, undone",
+    logged: "charge, ship, bill, compensate, compensated",
   },
-  { workers: [["new", 200]], logged: "undo, undone" },
+  { workers: [["new", 200]], logged: "compensate, compensated" },
   // The old worker starts the branches again.
   {
     workers: [
@@ -71,17 +71,17 @@ test.each<{ workers: ["old" | "new", number][]; logged: string }>([
       ["old", 75],
       ["new", 200],
     ],
-    logged: "undo, charge, undone",
+    logged: "compensate, charge, compensated",
   },
 ])("compensating that began with release 0.1.0 goes on as there: $workers", async ({ workers, logged }) => {
   const cluster = createTestCluster();
   const { fetch, time: clock } = cluster;
   const options = { version: 1 };
-  const started = await cluster.client.start(process("order", options, failing), null);
+  const started = await cluster.client.start(workflow("order", options, failing), null);
   const client = released.createClient({ endpoints: "http://memory", fetch, clock });
   const begin = {
     old: () => released.worker({ client, clock, processes: [released.process("order", options, failing)], cached: 0 }),
-    new: () => cluster.worker({ processes: [process("order", options, failing)], cached: 0 }),
+    new: () => cluster.worker({ workflows: [workflow("order", options, failing)], cached: 0 }),
   };
   for (const [release, minutes] of workers) {
     const running = begin[release]();
@@ -97,10 +97,10 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
   const cluster = createTestCluster();
   const { fetch, time: clock } = cluster;
   const run = async (p: ProcessContext) => {
-    p.defer(() => note(p, "undo"));
-    const thread = p.go((p) => p.loop(0, async (n, p) => (await p.sleep("1m").catch(() => p.sleep("3m")), n + 1)));
+    p.defer(() => note(p, "compensate"));
+    const branch = p.go((p) => p.loop(0, async (n, p) => (await p.sleep("1m").catch(() => p.sleep("3m")), n + 1)));
     try {
-      await Promise.race([thread, p.recv("never")]);
+      await Promise.race([branch, p.recv("never")]);
     } finally {
       await p.sleep("1h");
       await note(p, "clean up");
@@ -113,14 +113,14 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
     processes: [released.process("order", { version: 1 }, run)],
     cached: 0,
   });
-  const started = await cluster.client.start(process("order", { version: 1 }, run), null);
+  const started = await cluster.client.start(workflow("order", { version: 1 }, run), null);
   await cluster.advance("150s");
   await cluster.client.cancel(started.id, "enough");
   await cluster.advance("10m");
   await cluster.complete(old.stop());
-  cluster.worker({ processes: [process("order", { version: 1 }, run)], cached: 0 });
+  cluster.worker({ workflows: [workflow("order", { version: 1 }, run)], cached: 0 });
   expect(await cluster.complete(failureOf(cluster.client.result(started)))).toMatchObject({ code: "cancelled" });
-  expect(log).toEqual(["clean up", "undo"]);
+  expect(log).toEqual(["clean up", "compensate"]);
   await cluster.close();
 });
 
@@ -132,13 +132,13 @@ test("the activities that a failed run has called are cancelled before it compen
     state = "charging";
     return new Promise((end) => signal.addEventListener("abort", () => ((state = "aborted"), end(null))));
   });
-  const order = process("order", { version: 1 }, async (p) => {
+  const order = workflow("order", { version: 1 }, async (p) => {
     p.defer(() => p.sleep("1h"));
     void p.go((p) => p.call(slow, null));
     await p.recv("stock");
     throw new Failure("no stock");
   });
-  cluster.worker({ processes: [order], activities: [charging], newsAfter: 0 });
+  cluster.worker({ workflows: [order], activities: [charging], newsAfter: 0 });
   await cluster.client.start(order, null);
   await until(() => state === "charging");
   await cluster.client.send("stock", 0, { wait: "1m" });

@@ -31,7 +31,7 @@ test.each<[string, (p: sdk.ProcessContext) => unknown]>([
   await cluster.advance("1m");
   await cluster.complete(old.stop());
 
-  quietWorker({ processes: [order, echo] });
+  quietWorker({ workflows: [order, echo] });
   for (const part of [1, 2]) await cluster.complete(cluster.client.send("paid", part, { wait: "1m" }));
   expect(await cluster.complete(cluster.client.result(started))).toEqual([1, 2]);
 });

@@ -1,5 +1,5 @@
 /**
- * Sessions against the real engine, while requests and answers are lost, late and repeated, and workers stop or crash.
+ * Sessions against the real engine, while requests and responses are lost, late and repeated, and workers stop or crash.
  */
 import { expect, test } from "vitest";
 import { seedsFrom } from "../../../seeds.js";
@@ -86,7 +86,7 @@ class World {
       case "poll":
         return take("job/", call.max, call.leaseMs);
       case "store": {
-        const { id, lock, keepsLock: hold, patch, once } = call;
+        const { id, lock, keepsLease: hold, patch, once } = call;
         const done = patch.Data as number;
         const add = hold || done === stepsOfRun ? [] : [timer(done, (done % 2) * 3000)];
         const own = {
@@ -139,7 +139,7 @@ interface Code {
   readonly lock: string | undefined;
   readonly attempt: number | undefined;
   done: number;
-  isPutBack: boolean;
+  isCommitted: boolean;
   /** A step has begun, and the service knows nothing of it. */
   isUnrecorded: boolean;
   isOver: boolean;
@@ -198,9 +198,9 @@ class Worker {
       for (const code of this.codes.values())
         if ("response" in outcome && (call.kind === "store" || isNote) && code.id === call.id)
           code.isUnrecorded = false;
-      this.step({ kind: "answered", request, outcome });
+      this.step({ kind: "responded", request, outcome });
     };
-    const giveUp = () => respond({ error: new SlctError("unreachable", "no answer") });
+    const giveUp = () => respond({ error: new SlctError("unreachable", "no response") });
     const attempt = () => {
       if (world.chance(0.03)) return;
       const outcome = outcomeOf(() => world.serve(call, this.#name, `${this.#name} r${request}`));
@@ -226,11 +226,11 @@ class Worker {
         lock,
         attempt,
         done: Data as number,
-        isPutBack: false,
+        isCommitted: false,
         isUnrecorded: false,
         isOver: false,
       });
-      const working = [...this.codes.values()].filter(({ isPutBack: isCommit, isOver }) => !isCommit && !isOver);
+      const working = [...this.codes.values()].filter(({ isCommitted, isOver }) => !isCommitted && !isOver);
       expect(working.length, "slots").toBeLessThanOrEqual(concurrency);
     }
     const code = this.codes.get(delivery);
@@ -243,9 +243,12 @@ class Worker {
       return { kind: "threw", error, rescue: code.isUnrecorded ? { Data: code.done } : undefined };
     };
     if ("error" in effect) return later(0, threw(effect.error));
-    if (effect.kind === "stored" && code.isPutBack) return later(0, () => ((code.isOver = true), { kind: "closed" }));
+    if (effect.kind === "stored" && code.isCommitted) return later(0, () => ((code.isOver = true), { kind: "closed" }));
     if (effect.kind === "open" && code.done === stepsOfRun)
-      return later(0, () => ((code.isPutBack = true), { kind: "store", patch: { Data: code.done }, keepsLock: false }));
+      return later(
+        0,
+        () => ((code.isCommitted = true), { kind: "store", patch: { Data: code.done }, keepsLease: false }),
+      );
     if (effect.kind !== "startSteps") return later(0, () => ({ kind: "due", steps: [{ op: "1", name: "step" }] }));
     const { lock } = world.state(code.id);
     expect([lock?.worker, (lock?.untilMs ?? 0) >= world.nowMs], "a step under a lease").toEqual([this.#name, true]);
@@ -256,11 +259,11 @@ class Worker {
     later(tookMs / 2, () => ({ kind: "heartbeat", op: "1", details: 1 }));
     later(tookMs, () => ({ kind: "stepEnded", op: "1" }));
     later(tookMs + 1, () => {
-      code.isPutBack = ++code.done === stepsOfRun || world.random.chance(0.5);
+      code.isCommitted = ++code.done === stepsOfRun || world.random.chance(0.5);
       return {
         kind: "store",
         patch: { Data: code.done },
-        keepsLock: !code.isPutBack,
+        keepsLease: !code.isCommitted,
         ...(code.done === stepsOfRun && { next: "never" }),
       };
     });

@@ -216,12 +216,12 @@ test("a field that the stored loop state lacks is a warning", async () => {
 });
 
 describe("a rollback", () => {
-  const added = workflow("order", { version: 2, migrate: true }, async (p) => {
+  const added = workflow("order", { version: 2, migrate: true }, async (p: ProcessContext) => {
     if (p.since(2)) await p.step("screen", () => 1);
     await p.inbox("go");
     await p.inbox("go");
   });
-  const removed = workflow("order", { version: 3, migrate: true }, async (p) => {
+  const removed = workflow("order", { version: 3, migrate: true }, async (p: ProcessContext) => {
     if (p.since(2) && !p.since(3)) await p.step("screen", () => 1);
     await p.inbox("go");
     await p.inbox("go");

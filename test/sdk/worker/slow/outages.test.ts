@@ -22,7 +22,7 @@ async function pass(ms: number): Promise<void> {
 }
 
 /** A step that runs until `finish` is called. */
-function slowProcess(options = {}) {
+function slowWorkflow(options = {}) {
   const steps: StepContext[] = [];
   let finish: (value: string) => void = () => undefined;
   const slow = workflow("slow", { version: 1 }, (p) =>
@@ -43,7 +43,7 @@ describe("W16 a worker that gets no work because the service", () => {
     let isAway = true;
     const fetch: typeof cluster.fetch = (...args) => (isAway ? fail() : cluster.fetch(...args));
     const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
-    const { slow } = slowProcess();
+    const { slow } = slowWorkflow();
     const workflows = [slow, workflow("other", { version: 1 }, () => Promise.resolve())];
     const lonely = worker({ workflows, client, clock: cluster.time, warn: (text) => void texts.push(text) });
     const line = `no work comes from the service: ${reason}`;
@@ -63,7 +63,7 @@ describe("W16 a worker that gets no work because the service", () => {
     const silent = createServer(() => undefined).listen(0, "127.0.0.1");
     await once(silent, "listening");
     const endpoints = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const { slow } = slowProcess();
+    const { slow } = slowWorkflow();
     const text = await new Promise((resolve) => {
       const lonely = worker({ workflows: [slow], endpoints, warn: (text) => (resolve(text), void lonely.stop()) });
     });
@@ -79,7 +79,7 @@ describe("a worker stops", () => {
     const fetch: typeof cluster.fetch = (...args) =>
       isGone ? Promise.reject(new TypeError("fetch failed")) : cluster.fetch(...args);
     const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
-    const { slow, steps } = slowProcess();
+    const { slow, steps } = slowWorkflow();
     const running = worker({ workflows: [slow], client, clock: cluster.time, grace: "1s", warn: () => undefined });
     await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
@@ -185,7 +185,7 @@ describe("W7 a step whose worker died", () => {
     ["is told that this is its second attempt", {}, [1, 2], { value: "done" }],
     ["does not run again with `attempts: 1`", { retry: { attempts: 1 } }, [1], { error: { code: "worker_died" } }],
   ])("%s", async (_, options, attempts, result) => {
-    const { slow, steps, finish } = slowProcess(options);
+    const { slow, steps, finish } = slowWorkflow(options);
     const first = cluster.worker({ workflows: [slow] });
     const started = await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
@@ -201,7 +201,7 @@ describe("W7 a step whose worker died", () => {
 
 describe("heartbeats", () => {
   test("W38 in great numbers are one request each second, with the last details", async () => {
-    const { slow, steps } = slowProcess();
+    const { slow, steps } = slowWorkflow();
     const sent: string[] = [];
     cluster.onRequest = ({ method, path, body }) =>
       void (method === "POST" && path.includes("/lock") && sent.push(body ?? ""));
@@ -219,7 +219,7 @@ describe("heartbeats", () => {
 
   test("W28 that the service would refuse are told, and the lock is kept", async () => {
     const warnings: string[] = [];
-    const { slow, steps, finish } = slowProcess();
+    const { slow, steps, finish } = slowWorkflow();
     cluster.worker({ workflows: [slow], lease: "2s", warn: (text) => void warnings.push(text) });
     const started = await cluster.client.start(slow, null);
     await until(() => steps.length > 0);

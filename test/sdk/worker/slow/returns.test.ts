@@ -43,7 +43,7 @@ describe("a codec", () => {
     await cluster.advance("1h");
     expect(deliveries[0]).toBeGreaterThan(5);
     expect(Math.max(...deliveries.slice(2))).toBe(1);
-    const line = `process ${started.id} is given back: the codec aes-gcm:1 cannot read what was stored: no key service (bad_answer)`;
+    const line = `run ${started.id} is given back: the codec aes-gcm:1 cannot read what was stored: no key service (bad_answer)`;
     expect(warnings.slice(0, 2)).toEqual([line, `${line} (the last of 10 more like this)`]);
     expect(warnings.length).toBeLessThan(8);
     isOut = false;

@@ -13,7 +13,7 @@ import {
   encrypted,
   implement,
   object,
-  process,
+  workflow,
   type ObjectContext,
   type ProcessContext,
 } from "../../../../sdk/sdk.js";
@@ -31,7 +31,7 @@ test.each<[string, unknown]>([
 ])("W14 a Date in an input stays one, %s: for runs, activities, objects and schedules", async (_, given) => {
   const seen: [string, unknown][] = [];
   const see = (place: string, value: unknown) => void seen.push([place, value]);
-  const child = process("child", { version: 1 }, async (p, value: unknown) => {
+  const child = workflow("child", { version: 1 }, async (p, value: unknown) => {
     await p.sleep("1s");
     await p.step("see", () => see(p.info.key.replace(/-.*/, ""), value));
   });
@@ -41,15 +41,15 @@ test.each<[string, unknown]>([
     { version: 1 },
     { initial: () => 0, handlers: { see: (o, value: unknown) => see(o.key, value) } },
   );
-  const parent = process("parent", { version: 1 }, async (p, value: unknown) => {
+  const parent = workflow("parent", { version: 1 }, async (p, value: unknown) => {
     await p.call(child, value, { id: "call" });
     await p.call(task, value);
     await p.call(box.of("message").see, value);
     await p.call(box.of("later").see, value, { startAt: p.now() + 1000 });
   });
-  const workflows = [child, parent, ...box.processes, ...scheduler.processes];
+  const workflows = [child, parent, ...box.workflows, ...scheduler.workflows];
   const options = { codec: encrypted(new Uint8Array(16)) };
-  quietWorker({ processes: workflows, activities: [implement(task, (value) => see("activity", value))], ...options });
+  quietWorker({ workflows, activities: [implement(task, (value) => see("activity", value))], ...options });
   const client = cluster.newClient(options);
   await cluster.complete(client.result(await client.start(parent, given)));
   await cluster.complete(schedules(client).set("schedule", child, given, { every: "1d" }));
@@ -58,7 +58,7 @@ test.each<[string, unknown]>([
 });
 
 test("the input is stored as JSON, with the places of its dates", async () => {
-  const one = process<unknown>("one", { version: 1 }, (p) => p.sleep("1d"));
+  const one = workflow<unknown>("one", { version: 1 }, (p) => p.sleep("1d"));
   const { id } = await cluster.client.start(one, { list: [text, at] });
   expect(await dataOf(id)).toMatchObject({ slct: 1, input: { list: [text, text] }, dates: [["list", 1]] });
 });
@@ -69,9 +69,9 @@ test.each(["caller", "worker"])("with a %s of release 0.1.0 it is text", async (
     createClient: typeof createClient;
   };
   const client = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
-  const kind = process("kind", { version: 1 }, (_, due: { at: Date }) => Promise.resolve([typeof due.at, due.at]));
+  const kind = workflow("kind", { version: 1 }, (_, due: { at: Date }) => Promise.resolve([typeof due.at, due.at]));
   if (old === "worker") released.worker({ client, clock: cluster.time, processes: [kind] });
-  else cluster.worker({ processes: [kind] });
+  else cluster.worker({ workflows: [kind] });
   const started = await (old === "caller" ? client : cluster.client).start(kind, { at });
   expect(await cluster.complete(cluster.client.result(started))).toEqual(["string", text]);
 });
@@ -79,20 +79,20 @@ test.each(["caller", "worker"])("with a %s of release 0.1.0 it is text", async (
 test("a retry and a migration keep it, and limits get it", async () => {
   const years: unknown[] = [];
   const key = (due: { at: Date }) => (years.push(due.at.getUTCFullYear()), "all");
-  const first = process<{ at: Date }>("due", { version: 1, concurrency: { key, limit: 1 } }, async (p) => {
+  const first = workflow<{ at: Date }>("due", { version: 1, concurrency: { key, limit: 1 } }, async (p) => {
     await p.step("fail", () => Promise.reject(new Error("down")), { retry: { attempts: 1 } });
   });
-  const worker = quietWorker({ processes: [first] });
+  const worker = quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, { at });
   await expect(cluster.complete(cluster.client.result(id))).rejects.toThrow("down");
   await worker.stop();
   const migrate = (old: { input: unknown }) => ({ input: { ...(old.input as { at: Date }), end: new Date(7) } });
-  const second = process("due", { version: 2, migrate }, async (p, due: { at: Date; end: Date }) => {
+  const second = workflow("due", { version: 2, migrate }, async (p, due: { at: Date; end: Date }) => {
     await p.step("fail", () => undefined);
     await p.sleep("1s");
     return [due.at.getTime(), due.end.getTime()];
   });
-  quietWorker({ processes: [second] });
+  quietWorker({ workflows: [second] });
   await cluster.client.retry(id);
   expect(await cluster.complete(cluster.client.result(id))).toEqual([at.getTime(), 7]);
   expect(new Set(years)).toEqual(new Set([2027]));
@@ -105,8 +105,8 @@ test.each<[string, (value: unknown) => boolean]>([
   const validate = (value: unknown) => (takes(value) ? { value: at } : { issues: [{ message: "no date" }] });
   const schema: StandardSchema<unknown, Date> = { "~standard": { version: 1, vendor: "test", validate } };
   const run = accepts(schema, (_: ProcessContext, due: Date) => Promise.resolve(due.getTime()));
-  const one = process("due", { version: 1 }, run);
-  quietWorker({ processes: [one] });
+  const one = workflow("due", { version: 1 }, run);
+  quietWorker({ workflows: [one] });
   expect(await cluster.complete(cluster.client.result(await cluster.client.start(one, at)))).toBe(at.getTime());
 });
 
@@ -122,7 +122,7 @@ test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
 });
 
 const values = (() => {
-  const echo = process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
+  const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
   const task = activity<unknown, unknown>("tasks", "echo");
   const swap = (o: ObjectContext<unknown>, value: unknown) => {
     const before = o.state;
@@ -143,18 +143,18 @@ const values = (() => {
       return promise;
     },
   };
-  return { ways, processes: [echo, ...box.processes], activities: [implement(task, (value) => value)] };
+  return { ways, workflows: [echo, ...box.workflows], activities: [implement(task, (value) => value)] };
 })();
 
 test.each(Object.entries(values.ways))("a Date stays one, also in a replay and as the result: %s", async (_, way) => {
-  const one = process("one", { version: 1 }, async (p) => {
+  const one = workflow("one", { version: 1 }, async (p) => {
     const value = await way(p);
     await p.sleep("1s");
     return value;
   });
   const warnings: string[] = [];
-  const { processes: workflows, activities } = values;
-  quietWorker({ processes: [one, ...workflows], activities, warn: (message) => void warnings.push(message) });
+  const { workflows, activities } = values;
+  quietWorker({ workflows: [one, ...workflows], activities, warn: (message) => void warnings.push(message) });
   expect(await cluster.complete(cluster.client.result(await cluster.client.start(one)))).toEqual(input);
   expect(warnings).toEqual([]);
 });

@@ -24,7 +24,7 @@ const subscription = workflow("subscription", { version: 1 }, async (p) => {
   });
 });
 
-test(`${iterations} iterations of a loop, and Data stays below 4 KB at every put-back`, async () => {
+test(`${iterations} iterations of a loop, and Data stays below 4 KB at every commit`, async () => {
   const cluster = createTestCluster();
   let [commits, largest] = [0, 0];
   cluster.onRequest = ({ method, body = "" }) => {
@@ -45,7 +45,7 @@ test(`${iterations} iterations of a loop, and Data stays below 4 KB at every put
   await cluster.advance(`${iterations / perDay} days`);
   const { total, receipts } = await cluster.client.result(started, { wait: 0 });
   await cluster.close();
-  console.log(`${iterations} iterations, ${commits} put-backs, Data at most ${largest} bytes, ${moves} moves of time`);
+  console.log(`${iterations} iterations, ${commits} commits, Data at most ${largest} bytes, ${moves} moves of time`);
   expect(total).toBe(30 * iterations);
   expect(new Set(receipts).size).toBe(10);
   expect(commits).toBeGreaterThan(iterations);

@@ -15,7 +15,7 @@ deadlock["self"] = deadlock;
 const wrong: [string, unknown, RegExp][] = [
   ["a Map", new Map([["a", 1]]), /cannot hold a Map/],
   ["a BigInt", 1n, /BigInt/],
-  ["a circle", deadlock, /circular/],
+  ["a cycle", deadlock, /circular/],
   ["an integer beyond 2^53", 2 ** 60, /beyond 2\^53/],
   ["what is nested too deeply", deep(70), /deeper than 58 levels/],
 ];

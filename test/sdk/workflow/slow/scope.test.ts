@@ -37,7 +37,7 @@ describe("a scope", () => {
         async (p) => {
           void p.go(async (p) => {
             await p.sleep("5s");
-            await note(p, "charged by a thread");
+            await note(p, "charged by a branch");
           });
           try {
             await p.loop(0, async (n, p) => {
@@ -63,7 +63,7 @@ describe("a scope", () => {
       void p.go((p) => p.recv("never"));
       await p.scope(
         async (p) => {
-          p.defer(() => note(p, "undone"));
+          p.defer(() => note(p, "compensated"));
           await p.sleep("15s");
           await note(p, "charged");
           await p.sleep("15s");
@@ -73,7 +73,7 @@ describe("a scope", () => {
       );
       await note(p, "never");
     });
-    expect(ends).toEqual([["charged", "shipped", "undone", "cancelled"]]);
+    expect(ends).toEqual([["charged", "shipped", "compensated", "cancelled"]]);
   });
 
   test("that cleans up after a cancellation has a time limit of its own", async () => {

@@ -53,7 +53,7 @@ test("a branch that loses stops at its wait, with its branches, loops and steps"
 
 test("a branch that ends, and a message, both while no worker is there: the message wins", async () => {
   const race = workflow("race", { version: 1 }, async (p) => {
-    const first = await p.select({ thread: p.go((p) => p.sleep("1s")), message: p.recv("message") });
+    const first = await p.select({ branch: p.go((p) => p.sleep("1s")), message: p.recv("message") });
     await p.sleep("1s");
     return first.tag;
   });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../../../protocol/responses.js";
 import { changed, changesOf } from "../../../../runs/format/spill.js";
 import { encrypted } from "../../../../sdk/client.js";
-import { Failure, process, replay, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, process as deprecated, replay, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -45,7 +45,7 @@ test.for<[string, (chat: Chat, said: string) => Chat]>([
   ["a text that grows", ({ turn, talk, last }, said) => ({ turn: turn + 1, talk, last: last + said })],
 ])("a step costs its own result beside a large input and %s", async ([, next]) => {
   const first = { turn: 0, talk: Array.from({ length: 500 }, (_, n) => `message ${n} `.repeat(5)), last: "" };
-  const chat = process("chat", { version: 1 }, (p, input: string) =>
+  const chat = workflow("chat", { version: 1 }, (p, input: string) =>
     p.loop<Chat, string>(first, async (chat, p) => {
       if (chat.turn === 20) return p.done(`${input.length} ${JSON.stringify(chat).length}`);
       await p.sleep("1s");
@@ -53,7 +53,7 @@ test.for<[string, (chat: Chat, said: string) => Chat]>([
     }),
   );
   const lengths = commits();
-  quietWorker({ processes: [chat] });
+  quietWorker({ workflows: [chat] });
   const started = await cluster.client.start(chat, large("x", 100_000));
   const last = Array.from({ length: 20 }, (_, n) => `answer ${n}`).reduce(next, first);
   expect(await cluster.complete(cluster.client.result(started))).toBe(`100000 ${JSON.stringify(last).length}`);
@@ -61,19 +61,19 @@ test.for<[string, (chat: Chat, said: string) => Chat]>([
 });
 
 test("a carry that is replaced each time does not make the journal grow", async () => {
-  const run = process("run", { version: 1 }, (p) =>
+  const run = workflow("run", { version: 1 }, (p) =>
     p.loop(
       [0, ""] as [number, string],
       async ([n], p) => (await p.sleep("1s"), [n + 1, large(`${n % 10}`)] as [number, string]),
     ),
   );
-  quietWorker({ processes: [run] });
+  quietWorker({ workflows: [run] });
   const { id } = await cluster.client.start(run);
   await cluster.advance("30s");
   expect((await cluster.client.getState(id)).JournalLength).toBeLessThan(6);
 });
 
-test("loops in threads and in loops keep their carries, with a crash at any write", async () => {
+test("loops in branches and in loops keep their carries, with a crash at any write", async () => {
   const grow = (
     p: ProcessContext,
     storedSignal: string,
@@ -88,7 +88,7 @@ test("loops in threads and in loops keep their carries, with a crash at any writ
         ...(inner && all.length === 1 ? [large("y", await inner(p))] : []),
       ];
     });
-  const run = process("run", { version: 1 }, async (p, input: { at: Date; text: string }) => {
+  const run = workflow("run", { version: 1 }, async (p, input: { at: Date; text: string }) => {
     const lengths = await Promise.all([p.go((p) => grow(p, "a")), p.go((p) => grow(p, "b", (p) => grow(p, "c")))]);
     return [...lengths, input.at.getTime(), input.text.length];
   });
@@ -122,13 +122,13 @@ test.for(["today", "0.2.0"])("a client and a worker of %s retry such a run", asy
   const sdk = release === "today" ? undefined : released;
   const client =
     sdk?.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time }) ?? cluster.client;
-  const first = quietWorker({ processes: [flaky(process, world)] });
-  const { id } = await client.start(flaky(process, world), large("i"));
+  const first = quietWorker({ workflows: [flaky(deprecated, world)] });
+  const { id } = await client.start(flaky(deprecated, world), large("i"));
   expect(await failureOf(cluster.complete(cluster.client.result(id)))).toMatchObject({ message: "broken" });
   first.kill();
   world.isMended = true;
   await client.retry(id);
-  startWorker({ processes: [flaky(sdk?.process ?? process, world)] }, sdk?.worker);
+  startWorker({ processes: [flaky(sdk?.process ?? deprecated, world)] }, sdk?.worker);
   await cluster.advance("1m");
   expect([await client.result(id), world.steps]).toEqual([40_002, ["1", "2"]]);
 });
@@ -136,9 +136,9 @@ test.for(["today", "0.2.0"])("a client and a worker of %s retry such a run", asy
 test.for([[], [encrypted(new Uint8Array(16))]])(
   "the run, its timeline, a fork and a replay have the input: %#",
   async (codec) => {
-    const workflow = flaky(process, { isMended: true, steps: [] });
+    const workflow = flaky(deprecated, { isMended: true, steps: [] });
     const [client, input] = [cluster.newClient({ codec }), large("i")];
-    quietWorker({ processes: [workflow], codec });
+    quietWorker({ workflows: [workflow], codec });
     const { id } = await client.start(workflow, input);
     const inputs = async () => [
       (await client.getRun(id)).Input,

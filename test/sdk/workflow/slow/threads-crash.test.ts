@@ -13,9 +13,9 @@ async function explored(run: (p: ProcessContext) => Promise<unknown>, code: stri
   const logs = new Set<string>();
   const definition = workflow<null, unknown>("order", { version: 1 }, (p) => {
     p.defer(async () => {
-      await note(p, "undo");
+      await note(p, "compensate");
       await p.sleep("1h");
-      await note(p, "undone");
+      await note(p, "compensated");
     });
     return run(p);
   });
@@ -56,8 +56,8 @@ test("a run that fails stops its branches at their waits, and awaits the step th
     });
     await Promise.all([slow(), failing]);
   }, "sold_out");
-  expect(logs).toContain("stopped: the process has failed: no stock, undo, undone");
-  expect(logs.filter((one) => /charge|ship/.test(one) || !one.endsWith("undo, undone"))).toEqual([]);
+  expect(logs).toContain("stopped: the process has failed: no stock, compensate, compensated");
+  expect(logs.filter((one) => /charge|ship/.test(one) || !one.endsWith("compensate, compensated"))).toEqual([]);
 });
 
 test("branches clean up after a cancellation before anything is compensated", async () => {
@@ -79,5 +79,5 @@ test("branches clean up after a cancellation before anything is compensated", as
     "cancelled",
     "ready",
   );
-  expect(logs).toEqual(["release the seat, release the table, undo, undone"]);
+  expect(logs).toEqual(["release the seat, release the table, compensate, compensated"]);
 });
