@@ -166,7 +166,7 @@ describe("a line for each failure", () => {
   test("is one for an activity and one for its caller; none for what was cancelled", async () => {
     const { logger, texts } = collect();
     const charge = activity<null, void>("bank", "charge", { retry: { attempts: 1 } });
-    cluster.worker({ activities: [implement(charge, () => Promise.reject(new Error("no")))], logger });
+    cluster.worker({ workflows: [], activities: [implement(charge, () => Promise.reject(new Error("no")))], logger });
     const { result } = await start((p) => p.call(charge, null), { logger });
     await cluster.complete(result().catch(() => undefined));
     expect(texts()).toEqual([

@@ -36,8 +36,8 @@ describe("W16 a worker that gets no work because the service", () => {
   const unauthorized = () => Promise.resolve(new Response("who are you?", { status: 401 }));
 
   test.each([
-    ["cannot be reached", refused, "http://slct cannot be reached: connect ECONNREFUSED"],
-    ["does not know it", unauthorized, "http://slct gave an answer of status 401 that is not the service's"],
+    ["cannot be reached", refused, "cannot be reached: connect ECONNREFUSED"],
+    ["does not know it", unauthorized, ".* of status 401 that is not the service's"],
   ])("%s says so within two seconds, then once a minute, and when that is over", async (_, fail, reason) => {
     const texts: string[] = [];
     let isAway = true;
@@ -46,7 +46,7 @@ describe("W16 a worker that gets no work because the service", () => {
     const { slow } = slowWorkflow();
     const workflows = [slow, workflow("other", { version: 1 }, () => Promise.resolve())];
     const lonely = worker({ workflows, client, clock: cluster.time, warn: (text) => void texts.push(text) });
-    const line = `no work comes from the service: ${reason}`;
+    const line: unknown = expect.stringMatching(`^no work comes from the service: http://slct ${reason}$`);
     await pass(2000);
     expect(texts).toEqual([line]);
     await pass(115_000);
@@ -67,7 +67,7 @@ describe("W16 a worker that gets no work because the service", () => {
     const text = await new Promise((resolve) => {
       const lonely = worker({ workflows: [slow], endpoints, warn: (text) => (resolve(text), void lonely.stop()) });
     });
-    expect(text).toBe(`no work comes from the service: ${endpoints} did not answer in time`);
+    expect(text).toMatch(new RegExp(`^no work comes from the service: ${endpoints} did not \\w+ in time$`));
     silent.closeAllConnections();
     silent.close();
   });

@@ -136,10 +136,10 @@ test.for(["today", "0.2.0"])("a client and a worker of %s retry such a run", asy
 test.for([[], [encrypted(new Uint8Array(16))]])(
   "the run, its timeline, a fork and a replay have the input: %#",
   async (codec) => {
-    const workflow = flaky(deprecated, { isMended: true, steps: [] });
+    const definition = flaky(deprecated, { isMended: true, steps: [] });
     const [client, input] = [cluster.newClient({ codec }), large("i")];
-    quietWorker({ workflows: [workflow], codec });
-    const { id } = await client.start(workflow, input);
+    quietWorker({ workflows: [definition], codec });
+    const { id } = await client.start(definition, input);
     const inputs = async () => [
       (await client.getRun(id)).Input,
       (await client.getTimeline(id, { values: "full" })).Records[0]?.Output,
@@ -149,7 +149,7 @@ test.for([[], [encrypted(new Uint8Array(16))]])(
     expect(await inputs()).toEqual([input, input]);
     await cluster.advance("1m");
     expect(await inputs()).toEqual([input, input]);
-    expect((await replay(workflow, await client.getState(id), { codec })).outcome).toEqual({ value: 40_002 });
+    expect((await replay(definition, await client.getState(id), { codec })).outcome).toEqual({ value: 40_002 });
     expect(await cluster.complete(client.result(await client.fork(id)))).toBe(40_002);
   },
 );
