@@ -9,14 +9,14 @@ import type { SelectId, SelectSpec, Settings, StateId } from "./types.js";
 export interface MakeSpec {
   readonly chan: ChanId;
   readonly buffer: number;
-  /** Those who wait at the channel are no reason to refuse. From cluster version 2 on. */
+  /** The channel gets its buffer even if selects wait there. From cluster version 2 on. */
   readonly keepWaiters?: boolean;
   /** The channel belongs to this state, if it exists. From cluster version 2 on. */
   readonly owner?: StateId;
 }
 
 export interface CloseSpec extends Closing {
-  /** A closed channel is no reason to refuse. From cluster version 3 on. */
+  /** The close is accepted even if the channel is closed already. From cluster version 3 on. */
   readonly ifOpen?: true;
 }
 
@@ -47,7 +47,7 @@ export interface Extras {
   readonly hold?: boolean;
   /** Without selects the state is `failed` instead of `done`. From cluster version 2 on. */
   readonly failed?: boolean;
-  /** Absent: it stays as it is. From cluster version 2 on. */
+  /** If this is absent, the journal stays as it is. From cluster version 2 on. */
   readonly journal?: JournalChange;
   readonly cancel?: readonly SelectId[];
   /** Selects that are cancelled, and may be listed again as new ones. From cluster version 3 on. */
@@ -61,7 +61,10 @@ export interface Extras {
   readonly disown?: readonly ChanId[];
   readonly spawn?: readonly SpawnSpec[];
   readonly strict?: boolean;
-  /** Names of places to give back, and of places at rates that have started. These and `rest`: from cluster version 3 on. */
+  /**
+   * The names of places to release, and of places at rates that have started. These fields and `rest` exist from
+   * cluster version 3 on.
+   */
   readonly free?: readonly string[];
   readonly spend?: readonly string[];
   /** `spend` takes effect after this time, unless a later request spends the places before. From cluster version 4 on. */
@@ -69,18 +72,21 @@ export interface Extras {
   readonly rest?: readonly Rest[];
 }
 
-/** No take passes this key of the limit for so long. */
+/** A rest: for a time, no take passes this key of the limit. */
 export interface Rest extends Pick<Need, "limit" | "key"> {
-  /** `null` ends the rest, without a key that of all keys. From cluster version 4 on. */
+  /** `null` ends the rest. Without a key, it ends the rests of all keys. From cluster version 4 on. */
   readonly forMs: number | null;
 }
 
-/** What a state keeps across put-backs. Absent: it stays as it is. `null`: the default. From cluster version 2 on. */
+/**
+ * What a state keeps across commits. An absent field stays as it is, and `null` sets the default. From cluster version
+ * 2 on.
+ */
 export interface Traits {
   readonly attemptsMax?: number | null;
   readonly labels?: readonly string[] | null;
   readonly priority?: number | null;
-  /** These three: from cluster version 3 on. */
+  /** The next three fields exist from cluster version 3 on. */
   readonly atEnd?: readonly Closing[] | null;
   readonly resumeOn?: SelectId | null;
   readonly limit?: Limit | null;
@@ -92,7 +98,10 @@ export interface SpawnSpec extends Traits {
   readonly vars?: Raw;
   readonly callback?: Callback;
   readonly own?: readonly ChanId[];
-  /** The parent gets a reference to the result of this run, even if the run exists already: see states/reference.ts. It needs cluster version 4. */
+  /**
+   * The parent gets a reference to the result of this run, even if the run exists already (states/reference.ts). From
+   * cluster version 4 on.
+   */
   readonly isAwaited?: true;
   readonly selects: readonly SelectSpec[];
 }
@@ -107,7 +116,7 @@ interface Mutation {
   readonly requestId?: string;
   /** `If-Match`. */
   readonly ifVersion?: number;
-  /** Who asks, for the history. From cluster version 2 on. */
+  /** The name of the worker that sends the request, for the history. From cluster version 2 on. */
   readonly worker?: string;
 }
 
@@ -123,13 +132,16 @@ export interface PutCommand extends Mutation, Extras, Traits {
   readonly callback?: Callback;
   readonly selects: readonly SelectSpec[];
   readonly wait?: StateWait;
-  /** The node that put back the answer of a callback takes the state again, if it is pending. From cluster version 2 on. */
+  /**
+   * The node that commits the response of a callback takes the state again, if it is pending. From cluster version 2
+   * on.
+   */
   readonly again?: { readonly leaseMs: number };
-  /** This and all below: from cluster version 3 on. */
+  /** This field and those below exist from cluster version 3 on. */
   readonly if?: Condition;
   /** Without a lock: an open state only gets this value, and a new one gets it after its creation. */
   readonly send?: SendSpec;
-  /** Without a lock: the new state takes the place of one that has ended. */
+  /** Without a lock: the new state replaces one that has ended. */
   readonly ifEnded?: "replace";
   /** If the replaced state had failed, the new one keeps its channels under this prefix. */
   readonly inherit?: string;
@@ -140,19 +152,22 @@ export interface PatchCommand extends Mutation, Extras, Traits {
   readonly id: StateId;
   readonly lock?: string;
   readonly digest: string;
-  /** Absent: it stays as it is. `null` removes it. */
+  /** An absent field stays as it is, and `null` removes it. */
   readonly data?: Raw | null;
   readonly vars?: Raw | null;
   readonly callback?: Callback | null;
   readonly add?: readonly SelectSpec[];
   readonly wait?: StateWait;
-  /** This and all below: from cluster version 3 on. */
+  /** This field and those below exist from cluster version 3 on. */
   readonly if?: Condition;
-  /** It needs no lock. The lease, the pause and all selects end. */
+  /** A forced change needs no lock. It ends the lease, the pause and all selects. */
   readonly force?: true;
-  /** It needs no lock. The pause ends, and the selects stay. With data, a journal, a callback or a priority, the lease ends too. */
+  /**
+   * An amendment needs no lock. It ends the pause and keeps the selects. If it has data, a journal, a callback or a
+   * priority, it also ends the lease.
+   */
   readonly amend?: true;
-  /** The old data becomes the member with this name of `data`, which is an object. */
+  /** The old data becomes the field with this name in `data`, which is an object. */
   readonly nest?: string;
 }
 
@@ -162,7 +177,10 @@ export function selectsOf(command: PutCommand | PatchCommand): readonly SelectSp
 }
 
 export type Command =
-  /** A new leader proposes it if its own settings differ from those in the records. The first one sets the seed. */
+  /**
+   * A new leader proposes this command if its settings differ from those in the records. The first such command sets
+   * the seed.
+   */
   | { readonly kind: "configure"; readonly seed: Uint8Array; readonly settings: Settings }
   | PutCommand
   | PatchCommand
@@ -179,7 +197,10 @@ export type Command =
     })
   | (Mutation & { readonly kind: "unlock"; readonly id: StateId; readonly lock?: string; readonly delayMs: number })
   | (Mutation & { readonly kind: "pause"; readonly id: StateId; readonly reason: string })
-  /** With `callback` it also corrects it; `null` removes it. From cluster version 2 on. */
+  /**
+   * Ends a pause. `callback` also corrects the callback, and `null` removes it. That field exists from cluster version
+   * 2 on.
+   */
   | (Mutation & { readonly kind: "resume"; readonly id: StateId; readonly callback?: Callback | null })
   | (Mutation & MakeSpec & { readonly kind: "make" })
   | (Mutation & { readonly kind: "close"; readonly chan: ChanId; readonly value?: Raw; readonly keepMs?: number })
@@ -203,22 +224,23 @@ export type Command =
       readonly max: number;
       readonly leaseMs: number;
       readonly park: boolean;
-      /** Who asks, for the history. From cluster version 2 on. */
+      /** The name of the worker that polls, for the history. From cluster version 2 on. */
       readonly worker?: string;
       /** What the worker can run (protocol/serves.ts). The engine ignores it, so it needs no cluster version. */
       readonly serves?: readonly string[];
       readonly ref: Ref;
     }
   /**
-   * These requests no longer wait. A demand stays while a repetition of its request waits with it. With `waited` the
-   * time of the request is up, and it answers that nothing came: the demand ends, and the repetitions answer the same.
+   * These requests no longer wait. A demand stays while a repetition of its request waits with it. `waited` means that
+   * the request has timed out and responds that nothing came. The demand then ends, and its repetitions respond the
+   * same.
    */
   | { readonly kind: "withdraw"; readonly refs: readonly Ref[]; readonly waited?: boolean }
   /** `node` restarted or was removed: everything that it parked before `epoch` ends. */
   | { readonly kind: "forget"; readonly node: string; readonly epoch: number }
   /** Keys of deadlines that the leader found due. */
   | { readonly kind: "expire"; readonly keys: readonly string[] }
-  /** A node that makes callbacks takes these states, those that are still pending. From cluster version 2 on. */
+  /** A node that makes callbacks takes those of these states that are still pending. From cluster version 2 on. */
   | { readonly kind: "claim"; readonly ids: readonly StateId[]; readonly leaseMs: number }
   /** The receiver of these pending states cannot be reached, so they wait. From cluster version 2 on. */
   | { readonly kind: "hold"; readonly ids: readonly StateId[]; readonly error: string }
@@ -230,7 +252,7 @@ export type Command =
     }
   /** Commands that share an entry (group.ts). From cluster version 2 on. */
   | { readonly kind: "group"; readonly commands: readonly Command[] }
-  /** A callback failed. `pause`: it was answered with 410. */
+  /** A callback has failed. `pause` means that the receiver responded with 410. */
   | {
       readonly kind: "callbackFailed";
       readonly id: StateId;
@@ -243,7 +265,7 @@ export type Command =
 /** A command of one kind. */
 export type CommandOf<K extends Command["kind"]> = Extract<Command, { readonly kind: K }>;
 
-/** For limits: how many commands an entry has. */
+/** The number of commands in an entry, which counts against the maximum sizes of batches and queues. */
 export function countOf(command: Command): number {
   return command.kind === "group" ? command.commands.length : 1;
 }

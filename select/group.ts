@@ -1,7 +1,8 @@
 /**
  * Several commands in one entry, from cluster version 2 on (docs/decisions/035-shared-entries.md).
  *
- * Each is a transaction of its own and sees what those before it did. Readers see all of them together, at the end.
+ * Each command is a transaction of its own, and sees what the commands before it did. Readers see the changes of all
+ * commands together, at the end.
  */
 import type { Command } from "./command.js";
 import type { Applied, Effect, Outcome } from "./outcome.js";

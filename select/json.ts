@@ -1,5 +1,5 @@
 /**
- * The little that the engine does with JSON text of users: it compares two values, and puts one into an object.
+ * The little that the engine does with the JSON text of users: it compares two values, and nests one in an object.
  */
 
 import type { Raw } from "./types.js";
@@ -49,8 +49,8 @@ export function rawOf(value: Json): Raw {
   return encoder.encode(JSON.stringify(value));
 }
 
-/** The object with one more member. Both texts stay as they are. */
-export function withMember(object: Raw, name: string, value: Raw = rawOf(null)): Raw {
+/** The object with one more field. Both JSON texts are copied without parsing, so they stay as they are. */
+export function withField(object: Raw, name: string, value: Raw = rawOf(null)): Raw {
   const isEmpty = object.length === "{}".length;
   const key = encoder.encode(`${isEmpty ? "" : ","}${JSON.stringify(name)}:`);
   const whole = new Uint8Array(object.length + key.length + value.length);
@@ -64,7 +64,7 @@ export function withMember(object: Raw, name: string, value: Raw = rawOf(null)):
 
 const bytes = { quote: 0x22, backslash: 0x5c, openList: 0x5b, closeList: 0x5d, openObject: 0x7b, closeObject: 0x7d };
 
-/** The levels of objects and lists. */
+/** How deeply objects and lists are nested in the JSON text. */
 export function depthOf(text: Raw): number {
   let depth = 0;
   let deepest = 0;

@@ -21,7 +21,7 @@ export const keys = {
   entries: "j\0",
   /** One entry of the journal that a state has in one life (states/journal.ts): {@link Raw}, which a node may have compressed. */
   entry: (life: number, position: number) => `j\0${pad(life)}\0${pad(position)}`,
-  /** Text: one page of the history of a state (states/history.ts). */
+  /** A string: one page of the history of a state (states/history.ts). */
   history: (id: string, page: number) => `h\0${id}\0${page}`,
   /** {@link Chan} */
   chan: (id: string) => `c\0${id}`,
@@ -33,7 +33,10 @@ export const keys = {
   deadline: (dueMs: number, seq: number) => `t\0${pad(dueMs)}\0${pad(seq)}`,
   /** The beginning of all keys of `removal`. */
   removals: "e\0",
-  /** {@link Deadline} that only removes old records. There can be millions, so timers need not pass over them (timers/timer.ts). */
+  /**
+   * A {@link Deadline} that only removes old records. There can be millions of them, so they have a range of their own,
+   * which the search for due timers need not read (timers/timer.ts).
+   */
   removal: (dueMs: number, seq: number) => `e\0${pad(dueMs)}\0${pad(seq)}`,
   /** {@link PendingRecord}, sorted as the states became pending. */
   pending: (seq: number) => `p\0${pad(seq)}`,

@@ -1,20 +1,21 @@
 /**
  * The select engine: applies the committed entries, one after the other. Start reading here, then select.ts.
  *
- * It is pure and synchronous: its answers depend on the log alone. No command makes it throw, only a broken invariant
- * does. Each command is one transaction (txn.ts). A refusal drops the transaction, and only log time moves on. Records
- * are read by key and never scanned, so the cost of an entry does not depend on how many others wait.
+ * The engine is pure and synchronous: its responses depend on the log alone. No command makes it throw, only a broken
+ * invariant does. Each command is one transaction (txn.ts). A refusal drops the transaction, and only log time
+ * advances. Records are read by key and never scanned, so the cost of an entry does not depend on how many others wait.
  */
 
 import { unreachable } from "../protocol/frozen/invariant.js";
 import { has } from "../protocol/frozen/features.js";
+import { completePending } from "./earlier/pending.js";
 import { runAnonymous } from "./states/anonymous.js";
 import { sealChan } from "./channels/chan.js";
 import { closeChan, dropChan, makeChan } from "./channels/commands.js";
 import { Demands } from "./leases/demand.js";
 import { closeAtEnd } from "./states/end.js";
 import { expireDeadlines } from "./timers/expire.js";
-import { checkFrozen, convert } from "./earlier/gates/conversion.js";
+import { checkFrozen, convert, mayHaveGates } from "./earlier/gates/conversion.js";
 import { withoutGates } from "./earlier/gates/translation.js";
 import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./leases/commands.js";
@@ -34,7 +35,7 @@ import { Txn, type Steps } from "./txn.js";
 import { versionOf } from "./version.js";
 import type { Command, CommandOf, Entry } from "./command.js";
 import type { Applied, Outcome } from "./outcome.js";
-import type { Demand, Meta, Ref, State, StateId } from "./types.js";
+import type { Demand, Meta, Ref, StateId } from "./types.js";
 import type { View } from "./view.js";
 import { done, refuse, type Handled } from "./outcome.js";
 
@@ -49,7 +50,7 @@ export class Machine {
     this.#view = view;
   }
 
-  /** Without plain requests. */
+  /** The number of parked demands, not counting plain requests. */
   get demandCount(): number {
     return this.#demands.size;
   }
@@ -79,16 +80,10 @@ export class Machine {
     this.#pending = new PendingStates();
     this.#demands = new Demands();
     for (const [seq, record] of pending) {
-      const { id, taker, priority } = typeof record === "string" ? this.#completed(record) : record;
+      const { id, taker, priority } = typeof record === "string" ? completePending(this.#view, record) : record;
       this.#pending.add(taker, id, seq, priority);
     }
     for (const demand of demands) this.#demands.add(demand);
-  }
-
-  /** Older versions stored the ID alone. */
-  #completed(id: string): PendingRecord {
-    const state = this.#view.get(keys.state(id)) as State | undefined;
-    return { id, taker: state?.callback ? "callback" : "poll" };
   }
 
   /** @throws InvariantError if records contradict each other: the node must stop */
@@ -100,8 +95,8 @@ export class Machine {
   }
 
   /**
-   * As {@link apply}. An entry that asks for much takes several steps. In between the records can be read, and are as
-   * before the entry, but no other entry may be applied.
+   * Applies an entry like {@link apply}, but in several steps if it asks for much. Between the steps, readers see the
+   * records as they were before the entry, and no other entry may be applied.
    */
   steps(entry: Entry): Steps<Applied> {
     const { index, nowMs, command: whole } = entry;
@@ -122,7 +117,9 @@ export class Machine {
     return { outcome, effects: outcome.ok ? txn.effects : [] };
   }
 
-  /** The first one starts the cluster and sets its seed. The cluster version never falls. */
+  /**
+   * Stores the settings. The first `configure` starts the cluster and sets its seed. The cluster version never falls.
+   */
   #configure(view: View, meta: Meta | undefined, nowMs: number, command: CommandOf<"configure">): Applied {
     const { seed, settings } = command;
     const counts = { waiting: 0, pending: 0, running: 0, done: 0, paused: 0 };
@@ -136,12 +133,10 @@ export class Machine {
   }
 }
 
-function mayHaveGates(meta: Meta): boolean {
-  if (has(versionOf(meta), "takes")) return meta.settings.isConverting === true;
-  return Object.values(meta.counts).some((count) => count > 0);
-}
-
-/** Its loops are all here, because a small entry would notice the cost of further generators. */
+/**
+ * Applies one command, phase by phase. All loops are in this generator, because further ones would slow down small
+ * entries.
+ */
 function* run(txn: Txn, command: Command): Steps<Outcome> {
   const join = (demand: number, ref: Ref) => joinDemand(txn, demand, ref);
   const recalled = recall(txn, { command, join });
@@ -170,7 +165,7 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
     settleState(txn, draft);
     if (txn.endsStep()) yield;
   }
-  const response = handled.answer();
+  const response = handled.respond();
   if (!recalled) remember(txn, response);
   for (const draft of txn.states.values()) {
     sealState(txn, draft);

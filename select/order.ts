@@ -12,7 +12,9 @@ export interface Word {
 
 const two32 = 0x1_0000_0000;
 
-/** v0 … v3, low half first. All hashes share it, because each ends before the next begins. */
+/**
+ * The state v0 … v3 of SipHash, low half first. All hashes share this array, because each ends before the next begins.
+ */
 const v = new Int32Array(8);
 
 function add(a: number, b: number): void {

@@ -1,17 +1,17 @@
 /**
- * What the engine gives back for one entry: the answer to the node that proposed it, and effects for everybody else.
+ * What the engine returns for one entry: the response for the node that proposed it, and effects for all nodes.
  */
 import type { ErrorCode } from "../protocol/errors.js";
 import type { Command } from "./command.js";
 import type { Chan, ChanId, Demand, PutResponse, Raw, Ref, Result, State, StateId, Status } from "./types.js";
 
-/** The answer to a request with a Request-Id, kept for its repetitions. */
+/** The stored response to a request with a Request-Id, which its repetitions get. */
 export interface Remembered {
-  /** Absent while a plain request waits. While a `PUT ?wait` waits: the answer of the PUT alone. */
+  /** Absent while a plain request waits. While a `PUT ?wait` waits, this is the response of the PUT alone. */
   readonly answer?: EngineResponse;
   /** The first request still waits, with this demand. */
   readonly waiting?: { readonly demand: number };
-  /** Of the PUT that created a state: the deadline that removes this record. From cluster version 4 on. */
+  /** The deadline that removes this record. Only a PUT that created a state has it, from cluster version 4 on. */
   readonly deadlineKey?: string;
 }
 
@@ -23,14 +23,19 @@ export interface StateDelivery {
 
 export type EngineResponse =
   | PutResponse
-  /** States handed out in this entry; none if a poll found nothing and does not wait. `put`: with a `PUT ?wait`. */
+  /**
+   * The states that this entry delivers: none if a poll found nothing and does not wait. A `PUT ?wait` also has `put`.
+   */
   | { readonly kind: "handOuts"; readonly handOuts: readonly StateDelivery[]; readonly put?: PutResponse }
-  /** The request waits: its answer comes with a later effect. `put`: the answer if its time is up before. */
+  /**
+   * The request waits, and its response comes with a later effect. `put` is the response if the request times out
+   * first.
+   */
   | { readonly kind: "parked"; readonly put?: PutResponse }
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "lease"; readonly token: string; readonly untilMs: number }
   | { readonly kind: "state"; readonly id: StateId; readonly status: Status; readonly version: number }
-  /** `oldestWaiterMs`: of a channel that got a buffer while somebody waited there. */
+  /** `oldestWaiterMs` is set if the channel got its buffer while a select waited there. */
   | { readonly kind: "chan"; readonly chan: Chan; readonly created: boolean; readonly oldestWaiterMs?: number }
   | { readonly kind: "group"; readonly outcomes: readonly Outcome[] }
   | { readonly kind: "done" };
@@ -38,12 +43,12 @@ export type EngineResponse =
 type Of<K extends EngineResponse["kind"]> = Extract<EngineResponse, { kind: K }>;
 type Written = PutResponse | (Of<"handOuts" | "parked"> & { readonly put: PutResponse });
 
-/** The answer to each kind of command, unless it is refused. */
+/** The response to each kind of command, unless the command is refused. */
 interface EngineResponses {
   put: Written;
   patch: Written;
   delete: Of<"done">;
-  /** A heartbeat gets its lease, a lease by ID the state. */
+  /** A heartbeat gets its lease. A request for a lease by ID gets the state. */
   lock: Of<"lease"> | (Of<"handOuts"> & { readonly handOuts: readonly [StateDelivery] });
   unlock: Of<"state">;
   pause: Of<"state">;
@@ -67,20 +72,20 @@ interface EngineResponses {
 
 export type ResponseOf<C extends Command> = EngineResponses[C["kind"]];
 
-/** The keys of `details` are spelled as in the API: they become members of the problem document. */
+/** The keys of `details` are spelled as in the API, because they become fields of the problem document. */
 export interface Refusal {
   readonly ok: false;
   readonly code: ErrorCode;
   readonly message: string;
   readonly details?: Readonly<Record<string, unknown>>;
-  /** With `already_resolved`: the result. */
+  /** The result of the select, if the code is `already_resolved`. */
   readonly result?: Result;
 }
 
 export interface Acceptance<A extends EngineResponse = EngineResponse> {
   readonly ok: true;
   readonly answer: A;
-  /** This is the answer to an earlier request, which this one repeats. */
+  /** This request repeats an earlier one, and gets the response of that one. */
   readonly repeated?: boolean;
 }
 
@@ -104,11 +109,11 @@ export const eventTypes = [
 export type EventType = (typeof eventTypes)[number];
 
 export type Effect =
-  /** A demand got these states, in this order: the nodes of its holders answer them. */
+  /** A demand got these states, in this order. The nodes of its holders send them as the response. */
   | { readonly kind: "granted"; readonly demand: Demand; readonly handOuts: readonly StateDelivery[] }
   /** A plain request that waited got its result. */
   | { readonly kind: "answered"; readonly holders: readonly Ref[]; readonly result: Result }
-  /** These requests repeated one whose time is up: they answer that nothing came. */
+  /** These requests repeated one that has timed out, so they also respond that nothing came. */
   | { readonly kind: "withdrawn"; readonly holders: readonly Ref[] }
   /** `state` sent or received a value: for the node's memory of traffic. */
   | {
@@ -121,7 +126,9 @@ export type Effect =
     }
   /** A new deadline: the leader watches it. */
   | { readonly kind: "armed"; readonly key: string }
-  /** A channel that was closed or got a buffer still has to wake some (`over: false`), or has woken the last ones. */
+  /**
+   * A channel that was closed or got a buffer still has waiters to wake (`over: false`), or has woken the last ones.
+   */
   | { readonly kind: "waking"; readonly chan: ChanId; readonly over: boolean }
   /** A state changed, or was removed if `state` is absent: for the event feed. */
   | { readonly kind: "state"; readonly type: EventType; readonly id: StateId; readonly state?: State }
@@ -153,17 +160,20 @@ export function refuse(code: ErrorCode, message: string, details?: Refusal["deta
   return details === undefined ? { ok: false, code, message } : { ok: false, code, message, details };
 }
 
-/** `answer` is called after all states of the entry have their final status and version. */
+/**
+ * A handler has accepted the command. `respond` is called when all states of the entry have their final status and
+ * version.
+ */
 export interface Accepted {
   readonly ok: true;
-  readonly answer: () => EngineResponse;
+  readonly respond: () => EngineResponse;
   readonly repeated?: boolean;
 }
 
 export type Handled = Accepted | Refusal;
 
 export function accept(respond: () => EngineResponse): Accepted {
-  return { ok: true, answer: respond };
+  return { ok: true, respond };
 }
 
 export const done: Accepted = accept(() => ({ kind: "done" }));

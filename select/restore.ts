@@ -5,7 +5,7 @@
 import type { View } from "./view.js";
 
 export interface Restore {
-  /** Differs between two restores: 16 hex digits. */
+  /** 16 hex digits that differ between any two restores. */
   readonly mark: string;
   /** The log index and the log time that the backup reaches. */
   readonly index: number;
@@ -14,10 +14,10 @@ export interface Restore {
   readonly earlierMark?: string;
 }
 
-/** No command reads or writes it, so it is not in keys.ts. */
+/** No command reads or writes this record, so its key is not in keys.ts. */
 export const restoreKey = "n\0restore";
 
-/** Undefined if the cluster has not begun with a backup. */
+/** Returns undefined if the cluster has not been restored from a backup. */
 export function readRestore(view: Pick<View, "get">): Restore | undefined {
   return view.get(restoreKey) as Restore | undefined;
 }

@@ -8,15 +8,15 @@ import { scopesOf } from "../protocol/frozen/names.js";
 import type { State, Status } from "./types.js";
 
 export const minuteMs = 60_000;
-/** In place of a label: all states. */
+/** The label under which the index lists all states. */
 export const anyLabel = "";
 
 export const rowKeys = {
-  /** The ID follows. Under {@link anyLabel} the row has the rest of the summary. */
+  /** The ID follows this prefix. Under {@link anyLabel}, the row's value holds the rest of the summary. */
   byId: (label: string, status: Status) => `i\0${label}\0${status}\0`,
-  /** {@link timePosition} follows. */
+  /** The {@link timePosition} follows this prefix. */
   byTime: (label: string, scope: string, status: Status) => `t\0${label}\0${scope}\0${status}\0`,
-  /** The name of a channel with a full buffer follows. */
+  /** The name of a channel with a full buffer follows this prefix. */
   full: "f\0",
   /** The beginning of the counts under {@link anyLabel}: the scope follows. */
   counts: "c\0\0",
@@ -37,7 +37,7 @@ export interface RowWriter extends RowReader {
   set(key: string, value: string | undefined): void;
 }
 
-/** Undefined: the state does not exist. */
+/** A side is undefined if the state does not exist before or after the change. */
 export interface StateChange {
   readonly before: Summary | undefined;
   after: Summary | undefined;
@@ -65,7 +65,7 @@ export function timePosition({ id, updatedAtMs }: Summary): string {
   return pad(Math.floor(updatedAtMs)) + id;
 }
 
-/** Reads and writes each count once, so `rows` need not show what it has been given. */
+/** Updates the rows for these changes. Each count is read and written once, so `rows` need not show its own writes. */
 export function writeChanges(rows: RowWriter, changes: Iterable<StateChange>): void {
   const sums = new Map<string, { by: number }>();
   for (const { before, after } of changes) {

@@ -36,7 +36,7 @@ type ChanCase = Extract<Case, { op: "recv" | "send" }>;
 interface Party {
   readonly draft: Draft;
   readonly select: Select;
-  /** Its cases are in queues, or have deadlines. */
+  /** The cases of the select are in queues, or have deadlines. */
   readonly parked: boolean;
 }
 
@@ -64,7 +64,8 @@ export function withdrawSelect(txn: Txn, select: Select): void {
     if (one.op === "time") return disarm(txn, deadlineKeyOf(select, at, one.deadlineMs));
     if (one.op === "take") {
       if (one.notBeforeMs !== undefined) disarm(txn, deadlineKeyOf(select, at, one.notBeforeMs));
-      return void txn.limits.withdrawn.push(select.seq);
+      txn.limits.withdrawn.push(select.seq);
+      return;
     }
     if (one.op === "default" || one.chan === null) return;
     const wasWaiting = unlink(txn, keys.waiter(select.seq, at), { chan: one.chan, side: one.op });
@@ -72,7 +73,7 @@ export function withdrawSelect(txn: Txn, select: Select): void {
   });
 }
 
-/** Later in the entry: removes those that still wait. */
+/** Withdraws those of the selects that still wait. That happens later in the entry, as one of its parts. */
 export function withdrawSelects(txn: Txn, selects: readonly Select[]): void {
   for (const select of selects) if (!select.result) txn.parts.push(() => withdrawSelect(txn, select));
 }
@@ -88,7 +89,7 @@ export function caseDue(txn: Txn, deadline: { state: string; select: string; seq
   else parkCase(txn, party, deadline.case);
 }
 
-/** Cases of the selects that closed channels and new buffers resolve in one entry: about 15 ms of work. */
+/** Closed channels and new buffers resolve selects with at most this many cases in one entry: about 15 ms of work. */
 export const releasedMax = 200;
 
 /**
@@ -109,7 +110,7 @@ export function releaseWaiters(txn: Txn, chan: ChanDraft): boolean {
   return true;
 }
 
-/** Later in the entry: wakes all receivers that the close of this channel has left to later entries. */
+/** Wakes, later in this entry, all receivers that the close of this channel has left to later entries. */
 export function releaseReceivers(txn: Txn, chan: ChanDraft): void {
   const releaseNext = () => {
     if (chan.recvq.head === undefined) return;
@@ -132,8 +133,8 @@ export function fillBuffer(txn: Txn, chan: ChanDraft): boolean {
 }
 
 /**
- * Pass 1 of selectgo: finds the ready case to take, else the default. Undefined: the select has to wait.
- * @param gone by position, the values of the receives whose run is gone. They are ready too
+ * Pass 1 of selectgo: finds the ready case to take, else the default. Returns undefined if the select has to wait.
+ * @param gone for each position, the value of a receive whose run is gone. Such a receive is ready too
  */
 function choose(txn: Txn, party: Party, choice: ChoiceSpec, gone: readonly (Raw | undefined)[]): number | undefined {
   const { select } = party;
@@ -169,7 +170,7 @@ function isReady(txn: Txn, party: Party, one: Case): boolean {
   if (one.op === "default" || one.op === "take" || one.chan === null) return false;
   const chan = openChan(txn, one.chan);
   if (chan.closed) return true;
-  // A sender does not overtake those who still have to be woken because the channel got a buffer.
+  // A sender does not overtake the senders that still have to be woken because the channel got a buffer.
   const room = one.op === "send" ? chan.count < chan.buffer && chan.sendq.count === 0 : chan.count > 0;
   return room || partnerOf(txn, chan, one, party) !== undefined;
 }
@@ -187,7 +188,7 @@ function partnerOf(txn: Txn, chan: ChanDraft, one: ChanCase, party: Party): Wait
   return undefined;
 }
 
-/** The case at `at` is ready and wins. */
+/** Executes the case at `at`, which is ready and has won. */
 function proceed(txn: Txn, party: Party, at: number): void {
   const one = party.select.cases[at];
   invariant(one, "the winning case exists");

@@ -28,7 +28,9 @@ export type Steps<T> = Generator<void, T, void>;
 /** Records that an entry reads and writes in one step: about 3 ms of work. */
 const stepRecords = 500;
 
-/** The indexes in memory. They cannot be undone: a handler changes them only when it no longer refuses the entry. */
+/**
+ * The indexes in memory. A refusal cannot restore them, so a handler changes them only when it can no longer refuse.
+ */
 export interface Indexes {
   readonly pending: PendingStates;
   readonly demands: Demands;
@@ -39,7 +41,7 @@ export interface Indexes {
 /** `PUT ?wait`: the request waits for the state that it has just stored. */
 export interface OwnWait {
   readonly draft: Draft;
-  /** Without `ref` it takes the state in this entry or not at all. */
+  /** Without `ref` the request cannot wait: it takes the state in this entry or not at all. */
   readonly wait: Pick<StateWait, "leaseMs"> & Partial<StateWait>;
   /** Set by states/settle.ts if the request gets the state in this entry. Otherwise it is parked. */
   delivered: boolean;
@@ -65,8 +67,8 @@ export class Txn implements DraftTxn, ChanTxn {
   readonly woken: Draft[] = [];
   readonly effects: Effect[] = [];
   /**
-   * What a handler leaves to do, in this order: each part of a request that can have many. The first refusal is that of
-   * the entry.
+   * The work that a handler leaves for later, in order: one function for each part of a request that can have many. If
+   * a part returns a refusal, the whole entry is refused.
    */
   readonly parts: (() => Refusal | void)[] = [];
   /** Cases of the selects that closed channels and buffers with room have resolved in this entry. */
@@ -74,12 +76,12 @@ export class Txn implements DraftTxn, ChanTxn {
   /** Values of deleted channels that this entry has removed. */
   removed = 0;
   readonly values: { -readonly [K in keyof ValueCounts]: ValueCounts[K] };
-  /** Channels that have a time of closing. */
+  /** The number of channels that have a time of closing. */
   closed: number;
   /** States that parked demands get in this entry, by the `seq` of the demand. */
   readonly grants = new Map<number, Draft[]>();
   ownWait: OwnWait | undefined;
-  /** Where the answer is remembered; undefined without a Request-Id. */
+  /** The key under which the response is remembered. Undefined without a Request-Id. */
   readonly requestKey: string | undefined;
   /** The name of the client, if it asks for a state. */
   readonly worker: string | undefined;
@@ -114,7 +116,7 @@ export class Txn implements DraftTxn, ChanTxn {
     this.packing = this.has("packedStates") ? new Packing(view, this.#writes, this.nowMs) : undefined;
   }
 
-  /** Most entries have nothing to do with limits, so this is made at its first use. */
+  /** Most entries have nothing to do with limits, so this object is created at its first use. */
   get limits(): LimitWork {
     return (this.#limits ??= new LimitWork());
   }
@@ -148,7 +150,10 @@ export class Txn implements DraftTxn, ChanTxn {
     this.#writes.set(key, value);
   }
 
-  /** Only for a new key: it contains a sequence number of this entry, or the entry creates what it belongs to. */
+  /**
+   * Like `put`, but only for a new key: the key contains a sequence number of this entry, or the entry creates its
+   * owner.
+   */
   create(key: string, value: object | string): void {
     this.#touched += 1;
     this.#writes.set(key, value);
@@ -183,7 +188,10 @@ export class Txn implements DraftTxn, ChanTxn {
     this.#view.put(keys.meta, this.#meta());
   }
 
-  /** Written out twice, because every entry makes one: with a spread, applying an entry takes a quarter longer. */
+  /**
+   * The record is written out twice, because every entry makes one. With a spread, applying an entry takes a quarter
+   * longer.
+   */
   #meta(): Meta {
     const { nowMs, seed, settings, values, closed } = this;
     const seq = this.#seq;

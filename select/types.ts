@@ -10,7 +10,10 @@ export type SelectId = string;
 /** JSON text in UTF-8, without white space outside strings. Absent data is JSON `null`. */
 export type Raw = Uint8Array;
 
-/** How the client wrote a time case. A client that sends it again, as written or as answered, has not changed it. */
+/**
+ * How the client wrote a time case. The case is unchanged if the client sends it again as written, or as a response
+ * showed it.
+ */
 export type TimeForm =
   | { readonly kind: "at" }
   | { readonly kind: "after"; readonly afterMs: number }
@@ -32,19 +35,22 @@ export interface Take {
   readonly as?: string;
   /** The engine closes this channel to replace the holder. */
   readonly evict?: Closing;
-  /** The state loses these places if it is paused or given back before it has stored anything. */
+  /** The state loses these places if it is paused or released before its first commit with them. */
   readonly isRevocable?: true;
   readonly notBeforeMs?: number;
-  /** It stands for the send to a gate that a worker of an earlier release has asked for, and its result is shown as that send. */
+  /** Set if the take stands for a send to a gate (earlier/gates/translation.ts). Its result is shown as that send. */
   readonly earlier?: {
     readonly chan: ChanId;
     readonly ticket?: Raw;
-    /** Such a worker may never report its start. So a place at a rate is spent this long after the take, at the latest. */
+    /**
+     * A worker that uses gates may never report its start. So a place at a rate is spent this long after the take, at
+     * the latest.
+     */
     readonly spentAfterMs?: number;
   };
 }
 
-/** So much at once, or so much in each period. Null: there is no limit. */
+/** A limit's value: `count` at once, or `count` in each period. A count of null means that there is no limit. */
 export interface Bound {
   readonly count: number | null;
   readonly periodMs?: number;
@@ -63,18 +69,21 @@ export interface Need {
   readonly weight?: number;
   /** Absent: the take waits at a full limit. */
   readonly full?: "drop" | "replace";
-  /** The value while the limit has no state. */
+  /** The value of the limit while no state defines it. */
   readonly fallback?: Bound;
 }
 
 /** A part of a limit that a state holds. */
 export interface Place extends Pick<Need, "limit" | "key" | "weight">, Pick<Take, "evict" | "isRevocable"> {
   readonly as: string;
-  /** That of the select that has taken it. */
+  /** The `seq` of the select that has taken the place. */
   readonly seq: number;
-  /** Absent: a holder that knew of the place has stored something. `delivered`: a hand-out has shown it. */
+  /**
+   * `delivered` means that a delivery has shown the place. The phase is absent once a holder that knew of it has
+   * committed.
+   */
   readonly phase?: "granted" | "delivered";
-  /** At the last hand-out, the limit had become too low for it. */
+  /** At the last delivery, the limit had become too low for this place. */
   readonly isStale?: true;
   /** Key of the armed `spend` deadline. */
   readonly deadlineKey?: string;
@@ -82,13 +91,13 @@ export interface Place extends Pick<Need, "limit" | "key" | "weight">, Pick<Take
 
 /** The places of a run that no worker has confirmed, or the turn that it has instead (limits/offer.ts). */
 export interface Offer {
-  /** That of the select with the take. */
+  /** The `seq` of the select that has the take. */
   readonly seq: number;
   readonly phase: "open" | "delivered" | "yielded" | "aside" | "left";
-  /** Where its take has stood in each queue. */
+  /** The position that the take had in each queue. */
   readonly spots: readonly { readonly pool: string; readonly rank: number; readonly position: string }[];
   readonly sinceMs: number;
-  /** From then on, it yields to runs of other types. */
+  /** From this time on, the offer yields to runs of other types. */
   readonly dueMs: number;
   /** When a worker first released the run with a delay. */
   readonly refusedAtMs?: number;
@@ -129,7 +138,7 @@ export interface Result {
   readonly case: number;
   readonly op: Case["op"];
   readonly chan?: ChanId | null;
-  /** Of a receive. Of a take: the time at which it has got its places, `"dropped"` or `"replaced"`. */
+  /** The value of a receive. For a take: the time at which it has got its places, `"dropped"` or `"replaced"`. */
   readonly data?: Raw;
   readonly ok: boolean;
   /** The case received from a closed channel without values. */
@@ -152,20 +161,23 @@ export interface Select {
   readonly result?: Result;
 }
 
-/** `failed`: from cluster version 2 on. */
+/** The status `failed` exists from cluster version 2 on. */
 export const statuses = ["waiting", "pending", "running", "done", "failed", "paused"] as const;
 export type Status = (typeof statuses)[number];
 
 export interface Callback {
   readonly type: 1;
   readonly uri: string;
-  /** A state that fails for so long is paused. From cluster version 2 on; absent: `callbackRetryMs` (leases/commands.ts). */
+  /**
+   * A state whose callback fails for this long is paused. Default: `callbackRetryMs` of the cluster
+   * (leases/commands.ts). From cluster version 2 on.
+   */
   readonly retryMs?: number;
-  /** The token that has set it, if its rights are limited. From cluster version 2 on. */
+  /** The token that has set the callback, if that token has limited rights. From cluster version 2 on. */
   readonly by?: string;
 }
 
-/** A lease: only its holder may put the state back, and only in time. */
+/** A lease: only its holder may commit the state, and only in time. `token` is the lock. */
 export interface Lock {
   readonly token: string;
   readonly untilMs: number;
@@ -181,7 +193,7 @@ export interface Lock {
   readonly worker?: string;
 }
 
-/** One process of a user. */
+/** The record of a state, such as a run of a workflow. */
 export interface State {
   readonly id: StateId;
   readonly status: Status;
@@ -193,19 +205,23 @@ export interface State {
   readonly callback?: Callback;
   readonly vars?: Raw;
   readonly lock?: Lock;
-  /** Hand-outs since the last put-back. A lease that was given back does not count. */
+  /** Deliveries since the last commit. A lease that was released does not count. */
   readonly attempt: number;
-  /** Instead of that of the cluster; 0: none. From cluster version 2 on. */
+  /** Overrides the setting of the cluster, and 0 means no maximum. From cluster version 2 on. */
   readonly attemptsMax?: number;
   /** Each as `name=value`, sorted. From cluster version 2 on. */
   readonly labels?: readonly string[];
-  /** Higher ones are handed out first. Absent: 0. From cluster version 2 on. */
+  /** States with a higher priority are delivered first. Absent: 0. From cluster version 2 on. */
   readonly priority?: number;
-  /** Place among the pending states: there while the state can be handed out and no parked demand takes it. */
+  /**
+   * The position among the pending states. It is set while the state can be delivered and no parked demand takes it.
+   */
   readonly pendingSeq?: number;
-  /** The state is not handed out; its selects stay queued. A client, a callback or too many attempts paused it. */
+  /**
+   * The state is not delivered, and its selects stay queued. A client, a callback or too many attempts have paused it.
+   */
   readonly paused?: { readonly reason: string };
-  /** The state is not handed out before `untilMs` (`DELETE lock?delay`, backoff of a callback). */
+  /** The state is not delivered before `untilMs` (`DELETE lock?delay`, or the backoff of a callback). */
   readonly delayed?: { readonly untilMs: number; readonly deadlineKey: string };
   /** Token of the last lease if it expired, so that its holder gets the reason `expired` and not `stale`. */
   readonly expiredLock?: string;
@@ -213,28 +229,37 @@ export interface State {
   readonly lastError?: string;
   /** From cluster version 2 on. */
   readonly lastErrorAtMs?: number;
-  /** Of a state with a callback: when it first failed since the last put-back. From cluster version 2 on. */
+  /** When the callback first failed since the last commit. From cluster version 2 on. */
   readonly failingSinceMs?: number;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
-  /** The last accepted put-back: if it is repeated, it gets the same answer. */
+  /** The last accepted commit. A repetition of it gets the same response. */
   readonly lastPut?: { readonly lock: string; readonly digest: string; readonly answer: PutResponse };
-  /** Of the hidden state of a plain request (states/anonymous.ts): its {@link Demand}. It is never listed or handed out. */
+  /**
+   * The {@link Demand} of a plain request, if this is its hidden state (states/anonymous.ts). Such a state is never
+   * listed or delivered.
+   */
   readonly anonymous?: { readonly demand: number };
   /** Key of the armed removal of a state that has ended. */
   readonly retainKey?: string;
-  /** Its last put-back said that it ends as `failed`. From cluster version 2 on. */
+  /** The last commit said that the state ends as `failed`. From cluster version 2 on. */
   readonly failed?: true;
   /**
-   * Tells it apart from others that have its ID before or after it: a later one has a higher number. Before cluster version 3,
-   * a state gets it with its first channel or its journal.
+   * Tells the state apart from others that have its ID before or after it: a later one has a higher number. Before
+   * cluster version 3, a state gets a life only with its first channel or its journal.
    */
   readonly life?: number;
-  /** Some of the channels that it owns (channels/owner.ts): what follows its ID in their names. From cluster version 3 on. */
+  /**
+   * Some of the channels that the state owns (channels/owner.ts), each without the state's ID in front. From cluster
+   * version 3 on.
+   */
   readonly listed?: readonly string[];
   /** The Request-Id of the PUT that created it. From cluster version 4 on. */
   readonly startId?: string;
-  /** Only in the record of a state that has ended, and never in a draft (states/packed.ts). From cluster version 4 on. */
+  /**
+   * The other records of a state that has ended (states/packed.ts). A draft never has this field. From cluster version
+   * 4 on.
+   */
   readonly packed?: Packed;
   /** Channels of earlier states with its ID that belong to this one. From cluster version 3 on. */
   readonly inherits?: Inheritance;
@@ -245,13 +270,13 @@ export interface State {
   /** The state is a limit. It is not removed after the retention time. From cluster version 3 on. */
   readonly limit?: Limit;
   readonly places?: readonly Place[];
-  /** From cluster version 4 on, as are the next three. */
+  /** This field and the next three exist from cluster version 4 on. */
   readonly offer?: Offer;
-  /** Of a run that starts at a later time: the number that counts as its age when runs replace each other. */
+  /** For a run that starts at a later time, this number counts as its age when runs replace each other. */
   readonly arrival?: number;
-  /** It was paused while its code waited in a take (limits/pause.ts). */
+  /** The run was paused while its code waited in a take (limits/pause.ts). */
   readonly hasLeftQueues?: true;
-  /** Of a limit: the rests that have begun before this sequence number are over. */
+  /** If the state is a limit, the rests that have begun before this sequence number are over. */
   readonly restsEndedSeq?: number;
   /** Its journal (states/journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
@@ -261,17 +286,19 @@ export interface State {
 
 /** The records that a state holds after its end. */
 export interface Packed {
-  /** By what follows the ID of the state in their names. */
+  /** The channels, by their names without the state's ID in front. */
   readonly chans: Readonly<Record<string, PackedChan>>;
   /** Data that had a record of its own. */
   readonly data?: Raw;
   /** The full pages of its history. */
   readonly history?: readonly string[];
-  /** The remembered response to its start. It counts until the deadline, which has no record meanwhile. */
+  /**
+   * The remembered response to the state's start. It counts until the deadline, which has no record while it is packed.
+   */
   readonly start?: { readonly answer: PutResponse; readonly deadlineKey: string };
 }
 
-/** Where a channel differs from an empty one without a buffer, which its state alone owns. */
+/** The fields in which a channel differs from an empty one without a buffer that its state alone owns. */
 export type PackedChan = Partial<Omit<Chan, "id" | "count" | "sendq" | "recvq">>;
 
 /** A channel to close, and the value for its receivers. */
@@ -290,11 +317,13 @@ export interface Inheritance {
 export interface Owner {
   readonly state: StateId;
   readonly life: number;
-  /** It has given the channel up, and counts until then. */
+  /** The state has given up the channel, and counts as an owner until this time. */
   readonly untilMs?: number;
-  /** It has spawned the run of this result channel, and has not received the result. From cluster version 4 on. */
+  /**
+   * The state has spawned the run of this result channel, and has not received the result. From cluster version 4 on.
+   */
   readonly isUnread?: true;
-  /** It has spawned an earlier run than the one whose result this channel has now. From cluster version 4 on. */
+  /** The state has spawned an earlier run than the one whose result this channel has now. From cluster version 4 on. */
   readonly isEarlier?: true;
 }
 
@@ -311,8 +340,9 @@ export interface WaitQueue {
 export type SoleWaiter = Omit<Waiter, "chan" | "side" | "prev" | "next">;
 
 /**
- * Nobody waits without need: a buffer with values has no waiting receivers, one with room no waiting senders, and a
- * closed channel nobody, except those whom the next entries wake. Both queues have waiters only if all of them belong to one select.
+ * The record of a channel. No case waits without need: a buffer with values has no waiting receivers, and a buffer with
+ * room has no waiting senders. A closed channel has no waiters, except those that the next entries wake. Both queues
+ * have waiters only if all of them belong to one select.
  */
 export interface Chan {
   readonly id: ChanId;
@@ -324,18 +354,24 @@ export interface Chan {
   readonly count: number;
   readonly sendq: WaitQueue;
   readonly recvq: WaitQueue;
-  /** `atMs`, and the state `by` that closed it: from cluster version 2 on. `deadlineKey` deletes it: from version 4 on. */
+  /**
+   * `atMs` and the closing state `by` exist from cluster version 2 on. The deadline that deletes the channel exists
+   * from 4 on.
+   */
   readonly closed?: {
     readonly value?: Raw;
     readonly atMs?: number;
     readonly by?: StateId;
     readonly deadlineKey?: string;
   };
-  /** Of a channel with a buffer: its last sender and receiver. From cluster version 2 on. */
+  /** The last sender and receiver of a channel with a buffer. From cluster version 2 on. */
   readonly last?: { readonly [Side in "send" | "recv"]?: { readonly state: StateId; readonly atMs: number } };
-  /** The channel goes with the last of them. Absent: it stays until it is deleted. From cluster version 2 on. */
+  /**
+   * The channel is deleted with its last owner. Without owners it stays until a client deletes it. From cluster version
+   * 2 on.
+   */
   readonly owners?: readonly Owner[];
-  /** Key of the armed `owned` deadline: there with `owners`, unless a state lists the channel. */
+  /** The key of the armed `owned` deadline. A channel with owners has one, unless a state lists the channel. */
   readonly ownedKey?: string;
 }
 
@@ -375,9 +411,9 @@ export interface Demand {
   readonly leaseMs: number;
   /** The request, and repetitions of it with the same Request-Id. */
   readonly holders: readonly Ref[];
-  /** Where the final answer is remembered (`PUT ?wait` or a plain request with a Request-Id). */
+  /** The key under which the final response is remembered (`PUT ?wait` or a plain request with a Request-Id). */
   readonly requestKey?: string;
-  /** Who asks, for the history. From cluster version 2 on. */
+  /** The name of the worker that waits, for the history. From cluster version 2 on. */
   readonly worker?: string;
 }
 
@@ -393,7 +429,7 @@ export interface Settings {
   readonly callbackRetryMs?: number | null;
   /** The cluster version (version.ts). Absent: 1. */
   readonly version?: number;
-  /** The engine sets it from the rise to version 3 until no gate is left (earlier/gates/conversion.ts). */
+  /** The engine sets this from the rise to version 3 until no gate is left (earlier/gates/conversion.ts). */
   readonly isConverting?: true;
   /** The options of the leaders that protect data (cluster/members/protection.ts). The engine only stores them. */
   readonly backupKeepMs?: number;
@@ -417,13 +453,13 @@ export interface Meta {
   /** States by status, without plain requests. */
   readonly counts: StatusCounts;
   readonly values: ValueCounts;
-  /** Channels that have a time of closing. */
+  /** The number of channels that have a time of closing. */
   readonly closed?: number;
 }
 
 /**
  * Values since the first start of the cluster. No value is lost or delivered twice: `sent = received + buffered + dropped`.
- * Dropped are those in the buffer of a channel that went with its owner.
+ * A value counts as dropped if it was in the buffer of a channel that was deleted with its owner.
  */
 export type ValueCounts = Readonly<Record<"sent" | "received" | "buffered", number>> & { readonly dropped?: number };
 
@@ -446,7 +482,7 @@ export interface PutResponse {
   readonly life?: number;
   /** Entries of its journal, if it has one. */
   readonly journalLength?: number;
-  /** With `Hold`: the lease that goes on. */
+  /** The lease that continues after a commit with `Hold`. */
   readonly lease?: { readonly token: string; readonly untilMs: number; readonly attempt: number };
   readonly spawned?: readonly SpawnReport[];
 }

@@ -9,18 +9,18 @@ export interface View {
   /** @param isNew there has never been a record under this key, so the store need not look for one */
   put(key: string, value: unknown, isNew?: boolean): void;
   del(key: string): void;
-  /** All changes of one entry at once; the view may keep them. Absent: one after the other is fast enough. */
+  /** Takes all changes of one entry at once, and may keep the maps. A view without this method gets them one by one. */
   take?(changes: Changes): void;
 }
 
 export interface Changes {
-  /** Undefined: deleted. */
+  /** A value of undefined deletes the record. */
   readonly writes: Map<string, unknown>;
   /** Keys under which there has never been a record. */
   readonly created: ReadonlySet<string>;
 }
 
-/** In memory, for tests and for the test harness of the SDK. */
+/** A view in memory, for tests and for the test harness of the SDK. */
 export class MapView implements View {
   readonly #records = new Map<string, unknown>();
 
@@ -45,7 +45,7 @@ export class MapView implements View {
     return this.entriesWhere((key) => key.startsWith(prefix));
   }
 
-  /** It sorts only the records that match, so a small range of a large view is cheap. */
+  /** Sorts only the records that match, so a small range of a large view is cheap. */
   entriesWhere(matches: (key: string) => boolean): [key: string, value: unknown][] {
     const keys: string[] = [];
     for (const key of this.#records.keys()) if (matches(key)) keys.push(key);

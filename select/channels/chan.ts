@@ -2,9 +2,9 @@
  * Channels: the record of a channel, its two queues of waiters (Go's waitq of sudogs) and its buffer.
  *
  * select.ts decides which waiters meet; this file keeps the lists. A queue is a linked list of records, so that a case
- * can leave from the middle without a scan. Most waiters are alone in their queue: such a waiter is part of the record
- * of the channel until a second one comes. Without `make`, `close` or an owner (owner.ts) a channel has a record only while
- * somebody waits.
+ * can leave from the middle without a scan. Most waiters are alone in their queue: such a waiter is part of the
+ * channel's record until a second one comes. Without `make`, `close` or an owner (owner.ts), a channel has a record
+ * only while a select waits there.
  */
 
 import { invariant } from "../../protocol/frozen/invariant.js";
@@ -77,7 +77,7 @@ function draftOf(txn: ChanTxn, id: ChanId): ChanDraft {
   return draft;
 }
 
-/** Whether the state is still there, and has the channel. */
+/** Whether the owner's state still exists, and still owns the channel. */
 export function isOwner(txn: DraftTxn, chan: ChanId, owner: Owner): boolean {
   return txn.nowMs < (owner.untilMs ?? Infinity) && standsFor(peekState(txn, owner.state), chan, owner);
 }
@@ -88,13 +88,13 @@ function standsFor(state: State | OpenState | undefined, chan: ChanId, { life }:
   return state?.inherits !== undefined && life >= state.inherits.sinceLife && chan.startsWith(state.inherits.prefix);
 }
 
-/** Whether the last owner is gone. A closed channel first wakes those who wait there. */
+/** Whether the last owner is gone. A closed channel counts as abandoned only after it has woken all its waiters. */
 function isAbandoned({ owners, closed, sendq, recvq }: Chan | ChanDraft, isThere: (owner: Owner) => boolean): boolean {
   if (owners === undefined || owners.some(isThere)) return false;
   return closed === undefined || sendq.count + recvq.count === 0;
 }
 
-/** A stored channel as everybody sees it: without what it had from owners that are gone. */
+/** A stored channel as readers see it: if all its owners are gone, it has lost its buffer, its values and its close. */
 export function chanSeen(chan: Chan, get: (key: string) => unknown): Chan | undefined {
   const { nowMs } = get(keys.meta) as Meta;
   const isThere = (owner: Owner) =>
@@ -108,7 +108,7 @@ export function chanSeen(chan: Chan, get: (key: string) => unknown): Chan | unde
 /** A page ends with the value that reaches this size. */
 const pageBytes = 1024 * 1024;
 
-/** Values in the buffer. The one that is received next has the position 0. */
+/** A page of the values in the buffer. Position 0 is the value that is received next. */
 export function bufferedIn(
   { id, first, count }: Chan,
   { from, max }: { readonly from: number; readonly max: number },
@@ -130,10 +130,12 @@ interface ValueRange {
   readonly count: number;
 }
 
-/** Values that one entry removes from deleted channels. */
+/** One entry removes at most this many values from deleted channels, so that it stays short. */
 export const removedMax = 500;
 
-/** Deletes what the channel has. Those who wait go on waiting, as at any name. */
+/**
+ * Deletes the buffer, the values, the close and the owners of the channel. Its waiters keep waiting, as at any name.
+ */
 export function clearChan(txn: ChanTxn, chan: ChanDraft): void {
   removeValues(txn, { chan: chan.id, first: chan.first, count: chan.count });
   if (chan.ownedKey !== undefined) disarm(txn, chan.ownedKey);
@@ -145,7 +147,7 @@ export function clearChan(txn: ChanTxn, chan: ChanDraft): void {
   txn.effects.push({ kind: "chan", type: "chan.deleted", id: chan.id });
 }
 
-/** If there are many, in several entries. */
+/** Deletes the values of the range. If there are many, a deadline leaves the rest to later entries. */
 export function removeValues(txn: ChanTxn, { chan, first, count }: ValueRange): void {
   const now = Math.min(count, removedMax - txn.removed);
   for (let at = 0; at < now; at++) txn.del(keys.value(chan, first + at));
@@ -163,25 +165,25 @@ export function isIdle(chan: ChanDraft): boolean {
   return chan.count === 0 && chan.sendq.count === 0 && chan.recvq.count === 0;
 }
 
-/** Whether the channel has a record: it was made or closed, it has an owner, or somebody waits there. */
+/** Whether the channel needs a record: it was made or closed, it has an owner, or a select waits there. */
 export function isKnown(chan: ChanDraft): boolean {
   return chan.explicit || chan.owners.length > 0 || !isIdle(chan);
 }
 
 /** Adds a parked case to the end of its queue. */
-export function enqueue(txn: ChanTxn, key: string, place: Pick<Waiter, "chan" | "side">, waiter: SoleWaiter): void {
-  const chan = openChan(txn, place.chan);
-  const queue = queueOf(chan, place.side);
+export function enqueue(txn: ChanTxn, key: string, where: Pick<Waiter, "chan" | "side">, waiter: SoleWaiter): void {
+  const chan = openChan(txn, where.chan);
+  const queue = queueOf(chan, where.side);
   const last = queue.tail;
   if (last === undefined) {
     queue.head = key;
     queue.sole = waiter;
   } else {
-    const next = Object.assign({}, waiterAt(txn, chan, place.side, last), { next: key });
+    const next = Object.assign({}, waiterAt(txn, chan, where.side, last), { next: key });
     if (queue.sole) txn.create(last, next);
     else txn.put(last, next);
     queue.sole = undefined;
-    txn.create(key, Object.assign({}, waiter, place, { prev: last }));
+    txn.create(key, Object.assign({}, waiter, where, { prev: last }));
   }
   queue.tail = key;
   queue.count += 1;
@@ -189,20 +191,20 @@ export function enqueue(txn: ChanTxn, key: string, place: Pick<Waiter, "chan" | 
 }
 
 /** Removes a parked case from its queue. @returns false if it was not there */
-export function unlink(txn: ChanTxn, key: string, place: Pick<Waiter, "chan" | "side">): boolean {
-  const chan = openChan(txn, place.chan);
-  const queue = queueOf(chan, place.side);
+export function unlink(txn: ChanTxn, key: string, where: Pick<Waiter, "chan" | "side">): boolean {
+  const chan = openChan(txn, where.chan);
+  const queue = queueOf(chan, where.side);
   if (queue.sole) {
     if (queue.head !== key) return false;
     queue.head = queue.tail = queue.sole = undefined;
   } else {
-    const waiter = findWaiter(txn, chan, place.side, key);
+    const waiter = findWaiter(txn, chan, where.side, key);
     if (waiter === undefined) return false;
     const { prev, next } = waiter;
     if (prev === undefined) queue.head = next;
-    else txn.put(prev, linked(waiterAt(txn, chan, place.side, prev), { next }));
+    else txn.put(prev, linked(waiterAt(txn, chan, where.side, prev), { next }));
     if (next === undefined) queue.tail = prev;
-    else txn.put(next, linked(waiterAt(txn, chan, place.side, next), { prev }));
+    else txn.put(next, linked(waiterAt(txn, chan, where.side, next), { prev }));
     txn.del(key);
   }
   queue.count -= 1;
@@ -246,9 +248,9 @@ export function oldestWaiterMs(txn: ChanTxn, chan: ChanDraft): number | undefine
 /** A value in a buffer. */
 export interface Buffered {
   readonly data?: Raw;
-  /** Its sender, with the feature `history`. */
+  /** The state that has sent the value. Stored only with the feature `history`. */
   readonly from?: string;
-  /** When its sender offered it, with the feature `timely`. */
+  /** When the sender offered the value. Stored only with the feature `timely`. */
   readonly atMs?: number;
 }
 

@@ -30,7 +30,7 @@ export function closeChan(txn: Txn, close: CloseSpec & { readonly keepMs?: numbe
   const isNew = !isKnown(openChan(txn, close.chan));
   const refusal = applyClose(txn, close);
   if (refusal === undefined && close.keepMs !== undefined) keepFor(txn, openChan(txn, close.chan), close.keepMs);
-  // Nobody waits there any more when the answer is given.
+  // The waiters are woken in this entry or the next ones, so the response shows empty queues.
   const closed = () => ({ ...chanRecord(openChan(txn, close.chan)), sendq: { count: 0 }, recvq: { count: 0 } });
   return refusal ?? accept(() => ({ kind: "chan", chan: closed(), created: isNew }));
 }
@@ -41,10 +41,13 @@ function keepFor(txn: Txn, chan: ChanDraft, keepMs: number): void {
   chan.changed = true;
 }
 
-/** A channel that is still waking its waiters is looked at again after this time. */
+/** If a channel is still waking its waiters when its close expires, the engine looks at it again after this time. */
 const wakingMs = 1000;
 
-/** The time of a close is over. A channel that has owners stays as long as they do, because they may still read it. */
+/**
+ * Deletes a channel whose `keepMs` is over. A channel with owners stays as long as they do, because they may still read
+ * it.
+ */
 export function expireClosed(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   if (chan.closed === undefined) return;
@@ -57,7 +60,7 @@ export function expireClosed(txn: Txn, id: ChanId): void {
 
 export function dropChan(txn: Txn, id: ChanId): Handled {
   const chan = openChan(txn, id);
-  // Its owners were gone, so to open it has deleted it.
+  // The owners of the channel were gone, so `openChan` has already deleted it.
   if (chan.stored && chan.changed && !isKnown(chan)) return done;
   if (!chan.explicit && isIdle(chan)) return refuse("not_found", `there is no channel ${id}`, { Chan: id });
   if (!isIdle(chan)) return refuse("busy", `channel ${id} has waiters or values`, { Chan: id });
@@ -67,12 +70,12 @@ export function dropChan(txn: Txn, id: ChanId): Handled {
 
 export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
   const owner = txn.has("owners") && make.owner !== undefined ? openState(txn, make.owner) : undefined;
-  // Its first channel gives it a life, which must be written.
+  // A state without a life gets one with its first channel, so its record must be written.
   if (owner && owner.now.life === undefined) owner.quiet = true;
   return makeBuffer(txn, make) ?? (owner && ownChan(txn, owner, make.chan));
 }
 
-/** To make a channel again with the same buffer changes nothing. */
+/** Gives the channel its buffer. Making a channel again with the same buffer changes nothing. */
 function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpec): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return refuse("closed", `channel ${id} is closed`, { Chan: id });
@@ -85,7 +88,7 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
   chan.explicit = true;
   chan.buffer = buffer;
   chan.changed = true;
-  // Values of an earlier channel of this name may still have to be removed. They have lower positions.
+  // Values of an earlier channel with this name may still await removal. The new buffer begins behind their positions.
   if (txn.has("owners")) chan.first = txn.nextSeq();
   txn.effects.push({ kind: "chan", type: "chan.made", id });
   if (!fillBuffer(txn, chan)) postpone(txn, id);
@@ -93,8 +96,8 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
 }
 
 /**
- * Resolves all selects that wait there, if there are many in several entries: no other work waits for long. An unknown
- * name becomes a closed channel, so no close is lost.
+ * Closes the channel, and resolves all selects that wait there. Many selects take several entries, so that other work
+ * does not wait for long. An unknown name becomes a closed channel, so no close is lost.
  */
 export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?: StateId): Refusal | undefined {
   const chan = openChan(txn, id);
@@ -108,7 +111,10 @@ export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?
   return undefined;
 }
 
-/** Resolves the next selects that need not wait any longer. The channel may have been dropped, and be in use again. */
+/**
+ * Continues to wake the selects of a channel that was closed or got a buffer. Since then, the channel may have been
+ * dropped and used again.
+ */
 export function continueWaking(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   const isOver = chan.closed ? releaseWaiters(txn, chan) : fillBuffer(txn, chan);

@@ -1,9 +1,9 @@
 /**
- * Channels that belong to states: a channel goes, with its values, when the last of its owners is deleted or forgotten.
+ * Channels that belong to states. A channel is deleted, with its values, when the last of its owners is removed.
  *
- * An owner is one life of a state: a new state with the same ID does not find what the old one had. A state lists only a few
- * of its channels, which its removal looks at. Each other channel has a deadline, at which it looks for its owners. Until
- * then its record counts as not there (`openChan`, `chanSeen`).
+ * An owner is one life of a state, so a new state with the same ID does not find the channels of the old one. A state
+ * lists only a few of its channels, and its removal checks those. Each other channel has a deadline, at which it looks
+ * for its owners. Until then, an abandoned channel counts as deleted (`openChan`, `chanSeen`).
  */
 
 import { clearChan, isOwner, openChan, type ChanDraft } from "./chan.js";
@@ -16,12 +16,12 @@ import type { ChanId, Owner, StateId } from "../types.js";
 import type { Txn } from "../txn.js";
 import { refuse } from "../outcome.js";
 
-/** They are part of the record of the channel. */
+/** A channel's record lists its owners, and each change rewrites the record. So the list must stay short. */
 const ownersMax = 100;
 
-/** They are part of the record of the state. */
+/** A state's record lists some of its channels, and each change rewrites the record. So the list must stay short. */
 const listedMax = 4;
-/** Reserved channels are listed up to this number. */
+/** A run may list more of its reserved channels, because it can pack only listed channels at its end. */
 const packedMax = 8;
 
 /** With a short retention time, channels whose owners live are looked at less and less often, up to once a day. */
@@ -32,7 +32,7 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   draft.now.life ??= txn.nextSeq();
   const owner: Owner = { state: draft.id, life: draft.now.life };
   if (chan.owners.some((one) => isSame(one, owner) && one.untilMs === undefined)) return undefined;
-  // Earlier owners are kept as long as there is room: they tell a new state with their ID what was theirs.
+  // Owners that are gone stay while there is room. They show a new state with their ID that the channel is not its own.
   const known = chan.owners.filter(
     (one) => !isSame(one, owner) && !(one.state === draft.id && isInherited(txn, id, one)),
   );
@@ -47,9 +47,10 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
 }
 
 /**
- * A new state lists channels, because its record is written anyway. To list a later channel costs a write of the state.
- * That pays for the inboxes and other reserved channels of a run, which it packs at its end.
- * @returns whether it has listed this one
+ * Lists the channel in the record of the state, which saves the channel its deadline. For a new state that is free,
+ * because its record is written anyway. For an existing state it costs a write, which pays only for the inboxes and
+ * other reserved channels of a run: the run packs them at its end.
+ * @returns whether the state lists the channel
  */
 function list(txn: Txn, draft: Draft, chan: ChanId): boolean {
   const { id, before, now, removed } = draft;
@@ -64,12 +65,18 @@ function list(txn: Txn, draft: Draft, chan: ChanId): boolean {
   return true;
 }
 
-/** The state is removed. It is done later in the entry, because a state that replaces this one may inherit the channels. */
+/**
+ * Checks the listed channels of a removed state. That happens later in the entry, because a state that replaces this
+ * one may inherit the channels.
+ */
 export function leaveListed(txn: Txn, { id, now: { listed = [] } }: Draft): void {
   for (const rest of listed) txn.parts.push(() => checkListed(txn, id + rest));
 }
 
-/** To open a channel without owners deletes it. */
+/**
+ * `openChan` deletes the channel if its owners are gone. If it has other owners, it now needs a deadline to look for
+ * them.
+ */
 function checkListed(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   if (chan.owners.length === 0 || chan.ownedKey !== undefined) return;
@@ -80,8 +87,8 @@ function checkListed(txn: Txn, id: ChanId): void {
 }
 
 /**
- * When retention removes the last owner of the channel. A parent mostly ends soon after its child, so the result of the child
- * need not stay for a second retention time.
+ * The time at which retention removes the last owner of the channel. A parent usually ends soon after its child, so the
+ * result of the child need not stay for a second retention time.
  * @returns undefined unless all owners have ended
  */
 function lastRemovalMs(txn: Txn, { id, owners }: ChanDraft): number | undefined {
@@ -94,7 +101,10 @@ function lastRemovalMs(txn: Txn, { id, owners }: ChanDraft): number | undefined 
   return lastMs;
 }
 
-/** An owner that has ended is forgotten before the new one, so the channel outlives it in any case. */
+/**
+ * Makes room for a new owner. An owner that has ended can go: it is removed before the new one, so the channel outlives
+ * it.
+ */
 function withRoom(txn: Txn, id: ChanId, known: readonly Owner[]): readonly Owner[] {
   const owners = known.filter((one) => isOwner(txn, id, one));
   if (owners.length < ownersMax || !txn.has("endedOwners")) return owners;
@@ -102,7 +112,10 @@ function withRoom(txn: Txn, id: ChanId, known: readonly Owner[]): readonly Owner
   return owners.filter((one) => one !== ended);
 }
 
-/** Others may still use the channel, so it stays for the retention time, like a state that is done. */
+/**
+ * The state gives up the channel. Others may still use the channel, so it stays for the retention time, like an ended
+ * state.
+ */
 export function disownChan(txn: Txn, draft: Draft, id: ChanId): void {
   const chan = openChan(txn, id);
   const owner = { state: draft.id, life: draft.now.life ?? 0 };
@@ -114,7 +127,10 @@ export function disownChan(txn: Txn, draft: Draft, id: ChanId): void {
   chan.changed = true;
 }
 
-/** A state begins. If the channel belonged to an earlier one with its ID, it is deleted, though others own it too. */
+/**
+ * Frees a channel for a new state. If an earlier state with the same ID owned it, it is deleted, even if others own it
+ * too.
+ */
 export function freeChan(txn: Txn, id: ChanId, state: StateId): void {
   const chan = openChan(txn, id);
   const earlier = chan.owners.filter((one) => one.state === state);
@@ -133,7 +149,7 @@ export function reopenChan(txn: Txn, id: ChanId, state: StateId): void {
   setOwners(txn, chan, others);
 }
 
-/** Replaces the owners of a channel. One that had none gets its deadline. */
+/** Replaces the owners of a channel. A channel that had no owners gets the deadline at which it looks for them. */
 export function setOwners(txn: Txn, chan: ChanDraft, owners: readonly Owner[]): void {
   if (owners.length === 0) return;
   if (chan.owners.length === 0) chan.ownedKey = armCheck(txn, chan.id, checkMs.min);
@@ -141,7 +157,10 @@ export function setOwners(txn: Txn, chan: ChanDraft, owners: readonly Owner[]): 
   chan.changed = true;
 }
 
-/** An `owned` deadline of the channel was due, and is deleted. To open a channel without owners has deleted it too. */
+/**
+ * Handles a due `owned` deadline. `openChan` deletes the channel if its owners are gone; otherwise it gets a later
+ * deadline.
+ */
 export function checkOwners(
   txn: Txn,
   { chan: id, afterMs }: { readonly chan: ChanId; readonly afterMs: number },

@@ -1,5 +1,5 @@
 /**
- * Commands about leases: take one by ID, extend it (heartbeat), give it back, end it after a failed callback.
+ * Commands about leases: take one by ID, extend it (heartbeat), release it, and end it after a failed callback.
  */
 
 import { checkVersion, missing } from "../states/condition.js";
@@ -21,7 +21,7 @@ export function lockState(txn: Txn, command: CommandOf<"lock">): Handled {
   return command.lock === undefined ? takeById(txn, draft, command) : heartbeat(txn, draft, command);
 }
 
-/** Gives the lease back. Such a hand-out does not count as an attempt. */
+/** Releases the lease without a commit. Such a delivery does not count as an attempt. */
 export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
@@ -37,7 +37,7 @@ export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
   return stateResponse(draft);
 }
 
-/** Pauses after a receiver has accepted a state and not put it back. */
+/** The backoff after a receiver has accepted a state and has not committed it before the lease ended. */
 const acceptedMs = { first: 1000, max: 300_000 };
 
 export function noteFailure(txn: Txn, draft: Draft, error: string): void {
@@ -49,7 +49,7 @@ export function noteFailure(txn: Txn, draft: Draft, error: string): void {
   if (now.callback) now.failingSinceMs ??= txn.nowMs;
 }
 
-/** Whether the state is not handed out again. */
+/** Whether the state has failed too often or for too long to be delivered again. */
 function isGivenUp(txn: Txn, { now: { attempt, attemptsMax: own, callback, failingSinceMs } }: Draft): boolean {
   const { attemptsMax, callbackRetryMs } = txn.settings;
   const clusterMs = own === undefined ? callbackRetryMs : null;
@@ -72,7 +72,7 @@ export function failCallback(txn: Txn, command: CommandOf<"callbackFailed">): Ha
   return stateResponse(draft);
 }
 
-/** The deadline of a lease is due. */
+/** Ends a lease whose deadline is due, unless the holder has extended or ended it meanwhile. */
 export function expireLease(txn: Txn, { state, token }: { readonly state: string; readonly token: string }): void {
   const draft = openState(txn, state);
   const lock = draft?.now.lock;
@@ -116,7 +116,7 @@ function heartbeat(txn: Txn, draft: Draft, command: CommandOf<"lock">): Handled 
   return accept(() => ({ kind: "lease", token: lock?.token ?? "", untilMs: lock?.untilMs ?? 0 }));
 }
 
-/** The next holder sees the details if the lease ends without a put-back. */
+/** Stores the details of a heartbeat. The next holder sees them if the lease ends without a commit. */
 function storeDetails({ now }: Draft, { details }: CommandOf<"lock">): void {
   if (now.lock && details) now.lock = { ...now.lock, details };
 }

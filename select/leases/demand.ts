@@ -1,8 +1,8 @@
 /**
  * The parked demands in memory: finds the demand that takes a pending state, and the demand of a {@link Ref}.
  *
- * They are rebuilt from the `q` records at the start of a node. Each prefix has a queue. To match a state, only the
- * heads of the queues for the prefixes of its ID are read.
+ * A node rebuilds this index from the `q` records when it starts. Each prefix has a queue. To match a state, the index
+ * reads only the heads of the queues for the prefixes of the state's ID.
  */
 
 import type { Demand, Ref, State, StateId } from "../types.js";
@@ -35,7 +35,7 @@ export class Demands {
   readonly #callers = new Map<number, string>();
   #selects = 0;
 
-  /** Without plain requests. */
+  /** The number of parked demands, not counting plain requests. */
   get size(): number {
     return this.#parked.size - this.#selects;
   }
@@ -49,7 +49,7 @@ export class Demands {
     return this.#parked.get(seq);
   }
 
-  /** Call it in the order of `seq`. */
+  /** Demands must be added in the order of their `seq`, which is the order of each queue. */
   add(demand: Demand): void {
     const queue = this.#openQueue(demand);
     const parked: QueuedDemand = {
@@ -81,7 +81,7 @@ export class Demands {
     for (const ref of parked.demand.holders) this.#disown(ref);
   }
 
-  /** The same demand with other holders or slots. */
+  /** Replaces a demand by a copy with other holders or slots. It keeps its position in the queue. */
   replace(demand: Demand): void {
     const parked = this.#parked.get(demand.seq);
     if (!parked) return;
@@ -93,7 +93,8 @@ export class Demands {
 
   /**
    * The oldest demand that takes this pending state.
-   * @param isOwnFirst a put-back that waits for the state goes before all polls, because its sender has the state in memory
+   * @param isOwnFirst a commit that waits for the state goes before all polls, because its sender has the state in
+   *   memory
    */
   match(
     state: { readonly id: StateId; readonly callback?: State["callback"] | undefined },

@@ -1,5 +1,5 @@
 /**
- * The lock of a state: a lease with a fencing token.
+ * The lease of a state, and its fencing token, the lock.
  *
  * At most one token of a state is valid. Log time decides: after the end of a lease its token is refused, even before
  * the `expire` entry comes. In the last millisecond of the lease the first entry in the log wins.
@@ -32,7 +32,7 @@ export function checkLock(txn: Txn, { now }: Draft, token: string | undefined): 
   return lockRefusal(now, "stale", "this lock is not the current one");
 }
 
-/** Hands out the state, with all results that it has. */
+/** Delivers the state with all its results, under a new lease. */
 export function takeLease(txn: Txn, draft: Draft, leaseMs: number, worker: string | undefined): void {
   const { now } = draft;
   clearDelay(txn, draft);
@@ -59,7 +59,7 @@ export function extendLease(txn: Txn, { now }: Draft, untilMs: number): void {
   now.lock = { ...now.lock, untilMs: until, deadlineKey };
 }
 
-/** A checkpoint: the lease starts again with its full length, but never ends earlier than before. */
+/** Restarts the lease with its full length at a checkpoint. The lease never ends earlier than it would have. */
 export function renewLease(txn: Txn, draft: Draft): void {
   const { lock } = draft.now;
   if (lock) extendLease(txn, draft, Math.max(lock.untilMs, txn.nowMs + lock.leaseMs));
@@ -74,13 +74,13 @@ export function dropLease(txn: Txn, draft: Draft): void {
   wake(txn, draft);
 }
 
-/** Ends the lease without a put-back: the next holder sees the details of this one. */
+/** Ends the lease without a commit. The next holder sees the details of this one. */
 export function abandonLease(txn: Txn, draft: Draft): void {
   draft.now.lastDetails = draft.now.lock?.details ?? draft.now.lastDetails;
   dropLease(txn, draft);
 }
 
-/** The state is not handed out for `delayMs`. */
+/** Keeps the state from being delivered for `delayMs`. */
 export function setDelay(txn: Txn, draft: Draft, delayMs: number): void {
   clearDelay(txn, draft);
   if (!(delayMs > 0)) return;

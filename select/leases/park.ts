@@ -1,7 +1,7 @@
 /**
  * Parks, joins and ends demands: changes their records together with the index in memory (demand.ts).
  *
- * The index cannot be undone, so call this only when the entry can no longer be refused.
+ * A refusal cannot restore the index, so call these functions only when the entry can no longer be refused.
  */
 
 import { withdrawSelect } from "../select.js";
@@ -11,7 +11,7 @@ import { settleMemory } from "../states/request.js";
 import type { Demand, Ref } from "../types.js";
 import type { Txn } from "../txn.js";
 
-/** If the same entry came twice, the second demand replaces the first. */
+/** Parks a demand. If the same entry came twice, the second demand replaces the first. */
 export function parkDemand(txn: Txn, asked: Demand): void {
   const demand = txn.worker === undefined ? asked : Object.assign({}, asked, { worker: txn.worker });
   for (const ref of demand.holders) withdrawRef(txn, ref);
@@ -39,9 +39,9 @@ export function endDemand(txn: Txn, seq: number): void {
 }
 
 /**
- * The request of `ref` no longer waits. An unknown ref has its answer already.
+ * The request of `ref` no longer waits. If the ref is unknown, its request has its response already.
  *
- * @param waited its time is up, and it answers that nothing came; its repetitions must answer the same
+ * @param waited the request has timed out and responds that nothing came, so its repetitions must respond the same
  */
 export function withdrawRef(txn: Txn, ref: Ref, waited = false): void {
   const seq = txn.demands.ofRef(ref);

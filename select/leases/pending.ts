@@ -2,9 +2,9 @@
  * The pending states in memory: finds the next one under any ID prefix in O(log n). That is the oldest of those with
  * the highest priority.
  *
- * They are in a treap that is sorted by ID; each node knows the next state of its subtree. The shape of the treap
- * depends on a local random generator, but its answers do not. It is rebuilt from the `p` records at the start of a
- * node. Source: Seidel and Aragon, "Randomized search trees".
+ * The states are in a treap that is sorted by ID, in which each node knows the next state of its subtree. The shape of
+ * the treap depends on a local random generator, but its results do not. A node rebuilds it from the `p` records when
+ * it starts. Source: Seidel and Aragon, "Randomized search trees".
  */
 
 import type { StateId } from "../types.js";
@@ -41,7 +41,7 @@ export class Treap {
     this.#size += 1;
   }
 
-  /** In the order of hand-outs. */
+  /** All IDs, in the order of delivery. */
   ids(): StateId[] {
     const found: QueuedState[] = [];
     const open = this.#root ? [this.#root] : [];
@@ -53,7 +53,7 @@ export class Treap {
     return found.sort(compare).map(({ id }) => id);
   }
 
-  /** @returns whether it was there */
+  /** @returns whether the ID was in the treap */
   remove(id: StateId): boolean {
     const removed = { found: false };
     this.#root = without(this.#root, id, removed);
@@ -121,7 +121,7 @@ function renew(node: Node): Node {
   return node;
 }
 
-/** Nodes before `id`, and the others. */
+/** Splits a tree into the nodes before `id` and the others. */
 function split(node: Node | undefined, id: StateId): [Node | undefined, Node | undefined] {
   if (!node) return [undefined, undefined];
   if (node.own.id < id) {
@@ -134,7 +134,7 @@ function split(node: Node | undefined, id: StateId): [Node | undefined, Node | u
   return [left, renew(node)];
 }
 
-/** All IDs of `left` come before those of `right`. */
+/** Joins two trees. All IDs of `left` must come before those of `right`. */
 function merge(left: Node | undefined, right: Node | undefined): Node | undefined {
   if (!left || !right) return left ?? right;
   if (left.weight > right.weight) {
@@ -175,7 +175,7 @@ export class PendingStates {
     return this.#polled.size + this.#called.size;
   }
 
-  /** States with a callback, in the order of hand-outs. */
+  /** The pending states with a callback, in the order of delivery. */
   get called(): readonly StateId[] {
     return this.#called.ids();
   }

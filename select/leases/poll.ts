@@ -18,7 +18,10 @@ import { accept, done, type Handled } from "../outcome.js";
 
 type PollCommand = CommandOf<"demand">;
 
-/** A poll takes no further state once it has so many bytes of data: every replica holds the whole answer in memory. */
+/**
+ * A poll takes no further state once it has this many bytes of data, because every replica holds the response in
+ * memory.
+ */
 export const pollBytesMax = 4 * 1024 * 1024;
 
 export function pollStates(txn: Txn, command: PollCommand): Handled {
@@ -44,7 +47,9 @@ function park(txn: Txn, command: PollCommand, max: number): Handled {
   return accept(() => ({ kind: "parked" }));
 }
 
-/** The node has chosen states with a callback. Another one may have taken some of them in the meantime. */
+/**
+ * Takes the states with a callback that a node has chosen. Another node may have taken some of them in the meantime.
+ */
 export function claimStates(txn: Txn, { ids, leaseMs }: CommandOf<"claim">): Handled {
   const drafts: Draft[] = [];
   for (let at = 0, bytes = 0; at < ids.length && bytes < pollBytesMax; at++) {
@@ -57,7 +62,7 @@ export function claimStates(txn: Txn, { ids, leaseMs }: CommandOf<"claim">): Han
   return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => deliveryOf(txn, draft)) }));
 }
 
-/** The states wait because their receiver cannot be reached, and say so. */
+/** Notes on pending states that their receiver cannot be reached, so that users can see why they wait. */
 export function holdStates(txn: Txn, { ids, error }: CommandOf<"hold">): Handled {
   for (const id of ids) {
     const draft = openPending(txn, id);
@@ -68,7 +73,7 @@ export function holdStates(txn: Txn, { ids, error }: CommandOf<"hold">): Handled
   return done;
 }
 
-/** A state with a callback that can be handed out. */
+/** Opens the state if it has a callback and can be delivered. */
 function openPending(txn: Txn, id: StateId): Draft | undefined {
   const draft = openState(txn, id);
   return draft?.now.callback && !draft.now.lock && draft.now.pendingSeq !== undefined ? draft : undefined;

@@ -1,7 +1,8 @@
 /**
- * Moves the takes of an entry: gives back places, serves the queues that may have room, and lets new takes arrive.
+ * Moves the takes of an entry: releases places, serves the queues that may have room, and lets new takes arrive.
  *
- * All of it happens after the last possible refusal of the entry, because it changes an index in memory.
+ * All of this happens after the last possible refusal of the entry, because it changes an index in memory, which a
+ * refusal could not restore. README.md explains the terms: pool, ticket, claim, offer and turn.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Rest } from "../command.js";
@@ -22,14 +23,19 @@ import { contestAt, nextInTurn, offerBehind, poolsOfStalled, ticketOf } from "./
 import { poolId, type PoolId, type Ticket } from "./types.js";
 import type { Taker } from "./work.js";
 
-/** Moves of takes in one entry. A deadline continues the work. */
+/** One entry makes at most this many moves, so that it stays short. A deadline of the pool continues the work. */
 export const movesMax = 200;
-/** Keys of a changed limit that one entry looks at. */
+/** When a limit changes, one entry looks at this many of its keys. A deadline continues with the others. */
 const keysMax = 100;
 
-/** Those who wait are served before each new take, so a state that frees a place and takes again does not overtake them. */
+/**
+ * Does all the work on limits that the handlers of the entry have noted in `txn.limits`.
+ *
+ * Takes that already wait are served before each new take. So a state that frees a place and takes again does not
+ * overtake them.
+ */
 export function* admit(txn: Txn): Steps<void> {
-  const { releases, rests, changed, woken, arrivals, withdrawn, due, lateSpends } = txn.limits;
+  const { releases, rests, changed, woken, arrivals, due, lateSpends } = txn.limits;
   for (const rest of rests) applyRest(txn, rest);
   for (const one of releases) {
     release(txn, one);
@@ -41,39 +47,71 @@ export function* admit(txn: Txn): Steps<void> {
     reconsider(txn, limit, after);
   }
   for (const one of lateSpends) spendLater(txn, one);
-  const next = arrivals.sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0)).values();
+  const takers = arrivals.sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0)).values();
+  // Each round does the first kind of work that is left, because any step can create work of an earlier kind.
   for (let moves = 0; ;) {
     if (txn.endsStep()) yield;
-    const gone = withdrawn.pop();
-    const pool = moves < movesMax ? due.values().next().value : undefined;
-    if (gone !== undefined) withdrawTicket(txn, gone);
-    else if (pool === undefined) {
-      if (!proceed(txn, next)) return;
-    } else if (serve(txn, pool)) moves += 1;
-    else due.delete(pool);
+    if (withdrawNext(txn)) continue;
+    if (moves < movesMax && due.size > 0) {
+      moves += serveNextPool(txn);
+      continue;
+    }
+    if (checkNext(txn)) continue;
+    if (admitNext(txn, takers)) continue;
+    if (!dropNextOffer(txn)) return;
   }
 }
 
-/** Does the next thing that waits until the queues are served. @returns false if there is none */
-function proceed(txn: Txn, arrivals: Iterator<Taker, undefined>): boolean {
-  const { unchecked, ended } = txn.limits;
-  const seq = unchecked.pop();
-  if (seq !== undefined) {
-    const waiting = txn.get<Ticket>(keys.ticket(seq));
-    if (waiting) sendToWorker(txn, waiting);
-    return true;
-  }
-  const taker = arrivals.next().value;
-  if (taker) {
-    arrive(txn, taker);
-    return true;
-  }
-  const draft = ended.keys().next().value;
-  if (draft) dropEnded(txn, draft);
-  return draft !== undefined;
+/** Removes the ticket of one select that no longer waits. @returns false if there is none */
+function withdrawNext(txn: Txn): boolean {
+  const seq = txn.limits.withdrawn.pop();
+  if (seq === undefined) return false;
+  withdrawTicket(txn, seq);
+  return true;
 }
 
-/** The end of the rests is noted in the limit, because the engine cannot list all its keys. */
+/** Makes one move at the first pool that is due. A pool without a move is no longer due. @returns the number of moves */
+function serveNextPool(txn: Txn): 0 | 1 {
+  const { due } = txn.limits;
+  const pool = due.values().next().value;
+  invariant(pool, "a pool is due");
+  if (serve(txn, pool)) return 1;
+  due.delete(pool);
+  return 0;
+}
+
+/**
+ * Sends one run to a worker if its take still waits and would replace others, because only a worker's take may do that.
+ * @returns false if no such take is left
+ */
+function checkNext(txn: Txn): boolean {
+  const seq = txn.limits.unchecked.pop();
+  if (seq === undefined) return false;
+  const waiting = txn.get<Ticket>(keys.ticket(seq));
+  if (waiting) sendToWorker(txn, waiting);
+  return true;
+}
+
+/** Lets one new take arrive at its limits. @returns false if there is none */
+function admitNext(txn: Txn, takers: Iterator<Taker, undefined>): boolean {
+  const taker = takers.next().value;
+  if (taker === undefined) return false;
+  arrive(txn, taker);
+  return true;
+}
+
+/** Drops one offer that has ended, and that no new take of its run has continued. @returns false if there is none */
+function dropNextOffer(txn: Txn): boolean {
+  const draft = txn.limits.ended.keys().next().value;
+  if (draft === undefined) return false;
+  dropEnded(txn, draft);
+  return true;
+}
+
+/**
+ * Begins or ends a rest, during which no take passes a pool. The engine cannot list all keys of a limit. So it notes
+ * the end of all rests in the limit's state, and each pool compares itself with that note when it is opened.
+ */
 function applyRest(txn: Txn, rest: Rest): void {
   if (rest.forMs !== null) {
     const pool = changePool(txn, poolId(rest));
@@ -90,8 +128,9 @@ function applyRest(txn: Txn, rest: Rest): void {
   changePool(txn, poolId(rest)).restsUntilMs = 0;
 }
 
+/** Writes each changed pool, with the deadline at which its next take can move. */
 export function sealPools(txn: Txn): void {
-  // The deadline of a pool also depends on what its claims wait for.
+  // A pool's deadline also depends on the later pools at which its claims wait, so it changes with them.
   for (const { id, changed } of [...txn.limits.pools.values()])
     for (const other of changed ? poolsOfStalled(txn, id) : []) openPool(txn, other).changed = true;
   for (const pool of txn.limits.pools.values()) {
@@ -103,15 +142,23 @@ export function sealPools(txn: Txn): void {
   }
 }
 
-/** The value of a limit has changed, so its keys that have a queue are due. If there are many, in several entries. */
+/**
+ * The value of a limit has changed, so each of its pools with a queue must be served. Many pools take several entries.
+ */
 function reconsider(txn: Txn, limit: StateId, after: PoolId | undefined): void {
   for (let count = 0, pool = nextQueue(txn, limit, after); pool !== undefined; pool = nextQueue(txn, limit, pool)) {
     changePool(txn, pool);
-    if (++count === keysMax) return void arm(txn, txn.nowMs, { kind: "limit", limit, after: pool });
+    count += 1;
+    if (count < keysMax) continue;
+    arm(txn, txn.nowMs, { kind: "limit", limit, after: pool });
+    return;
   }
 }
 
-/** Makes one move at a pool. @returns false if there is none */
+/**
+ * Makes one move at a pool: replaces a member, lets the first take pass, or makes room for that take.
+ * @returns false if no move is possible
+ */
 function serve(txn: Txn, pool: PoolDraft): boolean {
   if (pool.waiting === 0 || isStopped(pool, txn.nowMs)) return false;
   if (pool.replacing > 0 && pool.members > (boundOf(pool).count ?? Infinity)) {
@@ -124,7 +171,7 @@ function serve(txn: Txn, pool: PoolDraft): boolean {
   if (opensAt(pool, currentNeed(ticket), txn.nowMs) > txn.nowMs)
     return displace(txn, pool.id, first) || takeOffer(txn, pool.id, first);
   const lost = ticket.needs.slice(0, ticket.ranks.length - 1).find((need) => isVoid(txn, need));
-  // The worst claim goes first, because the lower limit may still have room for this one.
+  // The worst claim there is removed first, because the lowered limit may still have room for this take.
   if (lost) return displace(txn, poolId(lost));
   pass(txn, ticket);
   return true;
@@ -136,7 +183,11 @@ function isVoid(txn: Txn, claim: Need): boolean {
   return isStopped(pool, txn.nowMs) || isExceeded(pool, claim, txn.nowMs);
 }
 
-/** Removes the claim of the worst take. @param first a take that does not fit: it removes no claim of a better one */
+/**
+ * Sends the last take that has a claim at this pool back into the pool's queue.
+ * @param first a take that does not fit. It never displaces the claim of a take that comes before it.
+ * @returns whether a claim was removed
+ */
 function displace(txn: Txn, pool: PoolId, first?: Row): boolean {
   const worst = lastRow(txn, "claims", pool);
   if (worst === undefined || (first && worst.position < first.position)) return false;
@@ -147,8 +198,13 @@ function displace(txn: Txn, pool: PoolId, first?: Row): boolean {
 }
 
 /**
- * An offer yields to a take that comes before it in the order. If no worker has come for it, it also yields to a run of another
- * type that can begin. Only a worker can show that, or an outage of all workers would change the order.
+ * Makes room for `first`, which does not fit, at the cost of a run that has its places but has not begun (an offer).
+ *
+ * An offer yields to a take that comes before it in the order. If no worker has come for the offer, it also yields to a
+ * run of another type that can begin. A worker must have seen that run recently. Otherwise an outage of all workers
+ * would change the order.
+ *
+ * @returns whether anything has moved
  */
 function takeOffer(txn: Txn, pool: PoolId, first: Row): boolean {
   const worse = offerBehind(txn, pool, first);
@@ -164,7 +220,10 @@ function takeOffer(txn: Txn, pool: PoolId, first: Row): boolean {
   return true;
 }
 
-/** A take that waits ends at once. A holder is told by its channel, and keeps its place until it ends. */
+/**
+ * Replaces the oldest member of the pool. If that is a waiting take, the take ends at once. If it is a holder, the
+ * engine closes its `evict` channel, and the holder keeps its place until it ends.
+ */
 function replaceOldest(txn: Txn, pool: PoolId): void {
   const oldest = firstRow(txn, "members", pool);
   invariant(oldest, "a pool has the members that it counts");

@@ -1,8 +1,8 @@
 /**
- * The sorted lists of a pool. Each row is a record whose key has its position, and whose value is the ID of its state.
+ * The sorted lists of a pool. Each row is a record: its key contains its position, and its value is the ID of a state.
  *
- * The engine cannot scan records, so it keeps the keys in memory too. That index cannot be undone: change a list only when the
- * entry can no longer be refused.
+ * The engine cannot scan records, so it also keeps the keys in memory. A refusal cannot restore that index. So change a
+ * list only when the entry can no longer be refused.
  */
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { peekState } from "../states/draft.js";
@@ -23,7 +23,10 @@ export function listKey(list: List | LaneList, pool: PoolId): string {
   return keys.row(`${list}\0${pool}\0`);
 }
 
-/** Where the ticket stands at its need number `at`: by priority, then by rank. Positions sort as text. */
+/**
+ * The position of the ticket in the queue of its need number `at`. Positions sort as strings: by priority, then by
+ * rank.
+ */
 export function positionOf({ priority, ranks, seq }: Ticket, at: number): string {
   const urgency = priority >= 0 ? `0${pad(Number.MAX_SAFE_INTEGER - priority)}` : `1${pad(-priority)}`;
   return urgency + pad(ranks[at] ?? 0) + pad(seq);
@@ -35,7 +38,7 @@ export function agePosition({ age, arrival, seq }: Member): string {
 
 export interface Row {
   readonly position: string;
-  /** That of the select with the take. */
+  /** The `seq` of the select that has the take. */
   readonly seq: number;
 }
 
@@ -55,7 +58,7 @@ export function hasAnyClaim(txn: Txn): boolean {
   return txn.rows.after(prefix)?.startsWith(prefix) ?? false;
 }
 
-/** Up to `max` rows whose keys have this beginning, from one end of their list. */
+/** Up to `max` rows whose keys have this prefix, from one end of their list. */
 export function someRows(txn: Txn, prefix: string, from: "first" | "last", max: number): Row[] {
   const rows: Row[] = [];
   for (let key: string | undefined = from === "first" ? prefix : `${prefix}~`; rows.length < max;) {
@@ -73,8 +76,9 @@ function rowOf(prefix: string, key: string | undefined): Row | undefined {
 }
 
 /**
- * These lists have one lane for each type, in the order of the queue. From cluster version 4 on.
- * - `lanes`: the takes of the queue once more, if the pool is shared.
+ * Lists that have one lane for each type of run. A lane has the order of the queue. They exist from cluster version 4
+ * on.
+ * - `lanes`: a second row for each take of the queue, if several types share the pool.
  * - `offers`: the runs that have a place, and wait for a worker.
  * - `turns`: the runs that have yielded their place, and wait for a worker.
  */
@@ -85,7 +89,7 @@ export interface LaneRow extends Row {
   readonly lane: string;
 }
 
-/** The type of the state, with its namespace and its slash. A lane is its own lane. */
+/** The lane of a state is its type, with the namespace and the slash. Given a lane, this function returns that lane. */
 export function laneOf(state: StateId): string {
   return state.slice(0, state.indexOf("/") + 1);
 }
@@ -133,7 +137,9 @@ export function nextQueue(txn: Txn, limit: StateId, after: PoolId | undefined): 
 /** The beginning of the keys of the rows that name the limits for takes. From cluster version 4 on. */
 export const limitsKey = keys.row("limits\0");
 
-/** Adds or removes the row of this state, depending on whether it is such a limit. */
+/**
+ * Keeps the list of limits for takes up to date: adds the row of this state if it is such a limit, and else removes it.
+ */
 export function listLimit(txn: Txn, id: StateId): void {
   if (!txn.has("listedLimits") || isOfLimit(id)) return;
   if (peekState(txn, id)?.limit === undefined) removeRow(txn, limitsKey + id);
@@ -145,7 +151,7 @@ export function addRow(txn: Txn, key: string, state: StateId): void {
   txn.rows.add(key, 0);
 }
 
-/** @returns whether it was there */
+/** @returns whether the row existed */
 export function removeRow(txn: Txn, key: string): boolean {
   const wasThere = txn.rows.remove(key);
   if (wasThere) txn.del(key);

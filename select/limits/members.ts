@@ -1,5 +1,6 @@
 /**
- * The members of a pool: its holders that have `Evict`, and the takes that wait to replace others. A newer take replaces the oldest.
+ * The members of a pool: its holders that have `Evict`, and the takes that wait to replace others. When the pool has
+ * too many members, the oldest one is replaced.
  */
 import type { OpenState } from "../states/draft.js";
 import type { Txn } from "../txn.js";
@@ -17,7 +18,7 @@ export function addMember(txn: Txn, pool: PoolId, member: Member): void {
   changePool(txn, pool).members += 1;
 }
 
-/** It may be none. */
+/** Does nothing if the take or the place is not a member of the pool. */
 export function removeMember(txn: Txn, pool: PoolId, member: Member): void {
   if (removeRow(txn, listKey("members", pool) + agePosition(member))) changePool(txn, pool).members -= 1;
 }

@@ -1,11 +1,12 @@
 /**
  * Offers: the places that a run has got at the limits of its definition, until a worker confirms them with a commit.
  *
- * Until then the run has not begun, so its places can yield to another take. The run then stays pending, and keeps its turn: no
- * later run of its type passes before a worker has seen it and has taken again. turns.ts decides who yields.
+ * Until then the run has not begun, so its places can yield to another take. The run then stays pending and keeps its
+ * turn: no later run of its type passes until a worker has seen this run and has repeated its take. turns.ts decides
+ * which run yields. An offer has these phases:
  *
  * ```
- * open ⇄ delivered       a hand-out, and a release
+ * open ⇄ delivered       a delivery, and a release
  * open → yielded         another take has got its places
  * any → aside ⇄ yielded  a pause, and a resume
  * any → left             workers have refused the run for too long
@@ -27,7 +28,10 @@ import { isShared, poolId, type Ticket } from "./types.js";
 export const patienceMs = { min: 5000, max: 600_000 } as const;
 /** How long a run keeps its turn while workers release it with a delay, as those without its version do. */
 const refusedMsMax = 60_000;
-/** After a run has lost its turn that way, others at its limits lose theirs at once for so long, unless such a run returns. */
+/**
+ * After a run has lost its turn that way, other refused runs at its limits lose their turns at once. That lasts for
+ * this time, or until a run that has lost its turn returns.
+ */
 const impatientMs = 600_000;
 
 /** Whether the take is that of a run at the limits of its definition. Other revocable places never yield. */
@@ -36,7 +40,10 @@ export function isOffered(txn: Txn, { isRevocable, needs }: Take): boolean {
   return needs.every(({ limit }) => readRuleId(splitId(limit).id) !== undefined);
 }
 
-/** The take of the ticket resolves. It has a position in each queue that it has reached. */
+/**
+ * Creates the offer of a run whose take resolves. The offer remembers the take's position in each queue that it
+ * reached.
+ */
 export function beginOffer(txn: Txn, draft: Draft, ticket: Ticket, phase: "open" | "yielded"): void {
   const { seq, needs, ranks, yields } = ticket;
   if (yields === undefined || needs.length === 0 || draft.now.offer !== undefined) return;
@@ -58,7 +65,7 @@ export function deliverOffer(txn: Txn, draft: Draft): void {
   for (const { pool } of offer.spots) if (isShared(pool)) openPool(txn, pool).changed = true;
 }
 
-/** The run of an open offer loses its places, and keeps its turn. */
+/** Frees the places of an open offer. Its run keeps its turn. */
 export function yieldOffer(txn: Txn, state: StateId): void {
   const draft = openState(txn, state);
   invariant(draft?.now.offer, "a row outlived its offer");
@@ -68,7 +75,8 @@ export function yieldOffer(txn: Txn, state: StateId): void {
 }
 
 /**
- * The holder has released the state without a commit. A worker that is only full does so without a delay.
+ * The worker has released the run without a commit. A worker that is only too busy releases it without a delay, so a
+ * delay means that the worker refuses the run.
  * @returns whether the state keeps its places
  */
 export function releaseOffer(txn: Txn, draft: Draft, delayMs: number): boolean {
@@ -93,23 +101,26 @@ export function releaseOffer(txn: Txn, draft: Draft, delayMs: number): boolean {
   return true;
 }
 
-/** Adapts the offer to how the handlers have left its state. releaseOf in place.ts takes the places of a paused one. */
+/**
+ * Adapts the offer to what the handlers have done to its state. `releaseOf` in place.ts frees the places of a paused
+ * run.
+ */
 export function reviewOffer(txn: Txn, draft: Draft): void {
   const { offer, selects } = draft.now;
   if (offer === undefined) return;
   if (draft.removed || txn.limits.confirmed.has(draft) || !selects.some(({ seq }) => seq === offer.seq)) {
-    // A turn stays until the entry has seen whether its run takes again.
+    // A turn stays in its lists until the end of the entry, because the run may take again and continue the turn.
     if (offer.phase !== "yielded") enter(txn, draft, "left");
     txn.limits.ended.set(draft, offer);
     draft.now.offer = undefined;
   } else if (offer.phase === "aside" || offer.phase === "yielded") {
-    // A run whose callback fails may not come back for hours.
+    // A run whose callback fails may be away for hours, so it must not hold up later runs.
     const isAway = isAside(draft) || draft.now.failingSinceMs !== undefined;
     enter(txn, draft, isAway ? "aside" : "yielded");
   } else if (offer.phase !== "left" && isAside(draft)) enter(txn, draft, "aside");
 }
 
-/** Removes what is left of an offer that has ended in this entry. @returns that offer */
+/** Removes the remaining rows of an offer that has ended in this entry. @returns that offer */
 export function dropEnded(txn: Txn, draft: Draft): Offer | undefined {
   const offer = txn.limits.ended.get(draft);
   txn.limits.ended.delete(draft);
@@ -117,13 +128,15 @@ export function dropEnded(txn: Txn, draft: Draft): Offer | undefined {
   return offer;
 }
 
-/** What a take keeps of the offer that its run has had. */
+/**
+ * Lets a new take continue the previous offer of its run: the take keeps its ranks, and its next offer waits longer.
+ */
 export function inherit(txn: Txn, earlier: Offer | undefined, { needs }: Ticket): NonNullable<Ticket["yields"]> {
   if (earlier === undefined) return { afterMs: patienceMs.min };
   const { phase, spots, sinceMs } = earlier;
   if (phase === "left") for (const { pool } of spots) changePool(txn, pool).impatientUntilMs = undefined;
   const isSame = spots.every(({ pool }, at) => needs[at] !== undefined && poolId(needs[at]) === pool);
-  // Workers that lag must get their next offer before it yields again.
+  // The wait doubles, so that slow workers can reach the next offer before it yields again.
   const afterMs = Math.min(Math.max(patienceMs.min, 2 * (txn.nowMs - sinceMs)), patienceMs.max);
   return isSame ? { afterMs, ranks: spots.map(({ rank }) => rank) } : { afterMs };
 }

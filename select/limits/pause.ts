@@ -1,13 +1,13 @@
 /**
- * The takes in the code of a paused run. They leave their queues, because the run could not use a place and would keep it.
- * They return with the age of the run, so it keeps its turn.
+ * Takes in the code of a paused run leave their queues, because the run would keep a place that it cannot use. After a
+ * resume they return with the age of the run, so the run keeps its turn.
  */
 import type { Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { Select, Take } from "../types.js";
 
-/** Workers name the places of such a take with this prefix. */
+/** Workers use this prefix for the places of a take in the code of a run, unlike for the limits of its definition. */
 const placePrefix = "take.";
 
 export function isInCode({ as, notBeforeMs }: Take): boolean {
@@ -18,6 +18,7 @@ function waitsInCode({ cases, result }: Select): boolean {
   return !result && cases.some((one) => one.op === "take" && isInCode(one));
 }
 
+/** Withdraws the takes of a run that the entry has paused, or lets those of a resumed run arrive again. */
 export function reviewPause(txn: Txn, draft: Draft): void {
   const { now } = draft;
   if ((now.paused ?? now.hasLeftQueues) === undefined || draft.removed || !txn.has("offers")) return;

@@ -1,7 +1,8 @@
 /**
  * The places of a state: it gets them by a take, and loses them by `Free`, by `Spend` or with its end.
  *
- * A handler only notes in `txn.limits.releases` which places go. They go when the entry can no longer be refused.
+ * A handler only notes in `txn.limits.releases` which places a state loses. admit.ts releases them when the entry can
+ * no longer be refused.
  */
 import { endsNow, openState, peekState, touch, type Draft } from "../states/draft.js";
 import { refuse, type Refusal } from "../outcome.js";
@@ -14,12 +15,14 @@ import { addStart, changePool, isExceeded, isRate, openPool } from "./pool.js";
 import { poolId, shareOf } from "./types.js";
 import type { Fate, LateSpend, Release } from "./work.js";
 
-/** A state with so many places can begin no further take. They are part of its record. */
+/** A state's record lists its places, so their number is bounded. A state with this many can begin no further take. */
 export const placesMax = 1024;
-/** Holders that a pool names. */
+/** A pool's record names at most this many holders, for inspections. */
 export const holdersMax = 10;
 
-/** The reasons to refuse a select with a take that the request alone does not show. */
+/**
+ * Checks what only the records can show about a take: its limits must exist, and its state must have room for places.
+ */
 export function checkTake(txn: Txn, { now }: Draft, { id, cases }: SelectSpec): Refusal | undefined {
   const take = cases.find((one) => one.op === "take");
   if (take === undefined) return undefined;
@@ -32,7 +35,9 @@ export function checkTake(txn: Txn, { now }: Draft, { id, cases }: SelectSpec): 
   return refuse("too_many", `a state with ${placesMax} places can take no more. Free some of them first`);
 }
 
-/** What a put-back says about the places of its state. A name in both lists is spent at rates, and freed at other limits. */
+/**
+ * Notes the places that a commit frees or spends. A name in both lists is spent at rates, and freed at other limits.
+ */
 export function releaseNamed(txn: Txn, draft: Draft, { free = [], spend = [], spendAfterMs }: Extras): void {
   if (draft.now.places === undefined) return;
   const freed = new Set(free);
@@ -42,6 +47,7 @@ export function releaseNamed(txn: Txn, draft: Draft, { free = [], spend = [], sp
   if (freed.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (freed.has(as) ? "free" : undefined) });
 }
 
+/** Arms a deadline for each named place at a rate, at which the engine spends that place. */
 export function spendLater(txn: Txn, { draft: { id, now }, names, afterMs }: LateSpend): void {
   now.places &&= now.places.map((place) => {
     const { as, deadlineKey } = place;
@@ -51,13 +57,15 @@ export function spendLater(txn: Txn, { draft: { id, now }, names, afterMs }: Lat
   });
 }
 
-/** A `spend` deadline is due. */
+/** Spends the places whose `spend` deadline is due. */
 export function spendLate(txn: Txn, { holder, as }: { readonly holder: StateId; readonly as: string }): void {
   const draft = openState(txn, holder);
   if (draft) releaseNamed(txn, draft, { spend: [as] });
 }
 
-/** The holder has stored something. So the places that its lease has delivered are in use. */
+/**
+ * The holder has committed. So the places that were delivered with its lease are in use, and can no longer be revoked.
+ */
 export function confirmPlaces(txn: Txn, draft: Draft): void {
   const { now } = draft;
   if (now.offer) txn.limits.confirmed.add(draft);
@@ -70,8 +78,8 @@ function confirmed(place: Place): Place {
 }
 
 /**
- * The state is handed out. A new place is stale if its limit has been lowered too far since the take. But a run whose worker has
- * died with a valid place may have begun, so it keeps that place.
+ * Marks the unconfirmed places of a state as delivered. A place is stale if its limit has been lowered too far since
+ * the take. But a run whose worker has died with a valid place may have begun, so that place stays valid.
  */
 export function deliverPlaces(txn: Txn, { now }: Draft): void {
   now.places &&= now.places.map((place) => {
@@ -88,13 +96,16 @@ export function deliverPlaces(txn: Txn, { now }: Draft): void {
   });
 }
 
-/** A state that cannot begin blocks nobody. A holder that has seen a place may have begun, so that one counts for a rate. */
+/**
+ * Decides what happens to a place when its state is paused or released. A revocable place goes, so that a state that
+ * cannot begin blocks nobody. If a holder has seen the place, the run may have begun, so a rate counts it as a start.
+ */
 export function revocation({ isRevocable, phase }: Place): Fate {
   if (!isRevocable) return undefined;
   return phase === "delivered" ? "end" : "free";
 }
 
-/** The places that a state loses because of how the entry leaves it. */
+/** The places that a state loses because this entry has ended or paused it. */
 export function releaseOf(draft: Draft): Release | undefined {
   const { places, paused, lock } = draft.now;
   if (places === undefined) return undefined;
@@ -102,6 +113,7 @@ export function releaseOf(draft: Draft): Release | undefined {
   return paused && !lock ? { draft, how: revocation } : undefined;
 }
 
+/** Removes places from the state and from their pools, as `how` decides. A rate counts a spent place as a start. */
 export function release(txn: Txn, { draft, how }: Release): void {
   const { id, now } = draft;
   const kept = (now.places ?? []).filter((place) => {
@@ -121,7 +133,7 @@ export function release(txn: Txn, { draft, how }: Release): void {
   now.places = kept.length > 0 ? kept : undefined;
 }
 
-/** The pool counts the weight already. */
+/** Adds a place to the state. The caller has already added its weight to `used` of the pool. */
 export function addPlace(txn: Txn, { id, now }: Draft, place: Place): void {
   now.places = [...(now.places ?? []), place];
   const pool = changePool(txn, poolId(place));

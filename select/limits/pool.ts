@@ -1,7 +1,8 @@
 /**
- * Drafts of pools: an entry copies the sums of a key, changes them, and writes them once, at its end.
+ * Drafts of pools. A pool holds the sums of one key of a limit. An entry copies them, changes the copy, and writes it
+ * once, at its end.
  *
- * A draft has the value of its limit. So open one only when no part of the entry can change a limit any more.
+ * A draft copies the value of its limit. So open a draft only when the rest of the entry can no longer change a limit.
  */
 import { present } from "../../protocol/frozen/present.js";
 import { dataOf } from "../states/data.js";
@@ -18,7 +19,9 @@ export type PoolDraft = {
 } & {
   readonly id: PoolId;
   readonly limit: Limit | undefined;
-  /** A gate of an earlier release has holders or starts that the pool does not count yet. */
+  /**
+   * A gate still has holders or starts that the pool does not count, so nothing may pass (earlier/gates/conversion.ts).
+   */
   isGated: boolean;
   changed: boolean;
 };
@@ -46,7 +49,7 @@ const empty: Pool = {
   holders: [],
 };
 
-/** For reading. */
+/** Opens a pool for reading. To change it, use {@link changePool}. */
 export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   const known = txn.limits.pools.get(id);
   if (known) return known;
@@ -83,7 +86,7 @@ export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   return pool;
 }
 
-/** For a change. The entry looks at the queue afterwards. */
+/** Opens a pool for a change, and marks it as due, so that the entry serves its queue afterwards. */
 export function changePool(txn: PoolTxn, id: PoolId): PoolDraft {
   const pool = openPool(txn, id);
   pool.changed = true;
@@ -102,12 +105,15 @@ export function isRate(pool: PoolDraft): boolean {
   return boundOf(pool).periodMs !== undefined;
 }
 
-/** Nothing passes, and nothing is dropped or replaced. */
+/** Whether the pool stands still: then no take passes, and none is dropped or replaced. */
 export function isStopped(pool: PoolDraft, nowMs: number): boolean {
   return pool.isGated || boundOf(pool).count === 0 || pool.restsUntilMs > nowMs;
 }
 
-/** When the first take of the queue can pass. One that may be dropped counts the whole period, so it is not spread. */
+/**
+ * The time from which a take with this need can pass. A high rate is spread over its period, except for a take that may
+ * be dropped: that take counts against the whole period.
+ */
 export function opensAt(pool: PoolDraft, { weight = 1, full }: Need, nowMs: number): number {
   const bound = boundOf(pool);
   const spread = pool.isWeighed || full === "drop" ? undefined : spreadOf(bound);
@@ -115,7 +121,7 @@ export function opensAt(pool: PoolDraft, { weight = 1, full }: Need, nowMs: numb
   return Math.max(pool.restsUntilMs, fitsAt(bound, pool, { weight, nowMs }), partAt);
 }
 
-/** Whether a new take finds no room behind those that wait. */
+/** Whether the pool has no room for a new take once all waiting takes have passed. */
 export function isFull(pool: PoolDraft, { weight = 1 }: Need, nowMs: number): boolean {
   const load = { used: pool.used + pool.waitingWeight, starts: pool.starts };
   return fitsAt(boundOf(pool), load, { weight, nowMs }) > nowMs;
@@ -132,7 +138,8 @@ export function addStart(pool: PoolDraft, { atMs, weight }: { atMs: number; weig
 }
 
 /**
- * Stores or deletes a changed pool. It has at most one deadline: when its first take can pass, or when it counts nothing any more.
+ * Stores or deletes a changed pool. A pool has at most one deadline: the time at which its first take can pass, or at
+ * which it has nothing left to count.
  * @param first the need of the take whose turn it is
  * @param yieldsAtMs when an offer must yield
  */
@@ -152,7 +159,7 @@ export function sealPool(txn: PoolTxn, pool: PoolDraft, first: Need | undefined,
 }
 
 function dueMsOf({ nowMs, limits }: PoolTxn, pool: PoolDraft, first: Need | undefined): number {
-  // The entry has made as many moves as it may.
+  // The pool is still due only if the entry has used up its moves, so the next entry continues at once.
   if (first && limits.due.has(pool)) return nowMs;
   // After a rest, a take may replace or displace others although it does not fit.
   if (pool.restsUntilMs > nowMs) return pool.restsUntilMs;

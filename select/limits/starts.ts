@@ -4,19 +4,24 @@
 import type { Bound } from "../types.js";
 import type { Starts } from "./types.js";
 
-/** A higher rate is spread over parts of its period. */
+/** A rate with a higher count is spread over parts of its period, so that its runs do not all start at once. */
 const burstMax = 100;
-/** Times of starts in one list. Beyond it, some count as if they had come with the next one. */
+/**
+ * A list holds at most this many times of starts. Beyond that, some starts count as if they had come with the next one.
+ */
 const startsMax = 32;
 
 export interface Load {
-  /** Counts until it is given back. */
+  /** The weight of places and claims, which counts until they are released. */
   readonly used: number;
-  /** Each counts for one period. */
+  /** Each start counts for one period. */
   readonly starts: Starts;
 }
 
-/** When this weight fits. One that is heavier than the limit needs all of it. Infinity: a place must be given back first. */
+/**
+ * The time at which this weight fits into the bound, or Infinity if a place must be released first. A weight that
+ * exceeds the limit needs the whole limit.
+ */
 export function fitsAt(bound: Bound, load: Load, { weight, nowMs }: { weight: number; nowMs: number }): number {
   const { count, periodMs = 0 } = bound;
   if (count === null) return nowMs;
@@ -43,7 +48,10 @@ export function spreadOf({ count, periodMs }: Bound): Bound | undefined {
   return { count: Math.floor(count / parts), periodMs: Math.ceil(periodMs / parts) };
 }
 
-/** A start never moves to an earlier time, so the rate holds. If two must merge, those that delay least are chosen. */
+/**
+ * Adds a start. If the list gets too long, one start merges into the next: the one that this delays least. A start
+ * never moves to an earlier time, so the rate is never exceeded.
+ */
 export function withStart(starts: Starts, start: Starts[number]): Starts {
   const all = [...starts, start].sort(([one], [other]) => one - other);
   const delays = all.map(([atMs, weight], at) => ((all[at + 1]?.[0] ?? Infinity) - atMs) * weight);

@@ -1,15 +1,17 @@
 /**
- * The way of a take through its limits: it arrives, stands in one queue after the other, and gets all its places at once.
+ * The way of a take through its limits: it arrives, waits in one queue after the other, and gets all its places at
+ * once. A ticket is the record of a waiting take. At each limit that it has passed, it has a claim, which reserves its
+ * weight.
  *
- * All takes pass their limits in the same order, so none waits for the claim of a take that waits for it.
+ * All takes pass their limits in the same order, so two takes never wait for each other's claims (no deadlock).
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { readRuleId } from "../../protocol/frozen/limits.js";
 import { splitId } from "../../protocol/frozen/names.js";
+import { adaptToEarlier } from "../earlier/gates/places.js";
 import { openState, type Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
-import { arm, disarm, wholeMs } from "../timers/timer.js";
 import type { Txn } from "../txn.js";
 import type { Need, Place, Select, Take } from "../types.js";
 import { addRow, laneKey, listKey, listLimit, positionOf, removeRow } from "./lists.js";
@@ -19,12 +21,13 @@ import { isInCode } from "./pause.js";
 import { addPlace, release, releaseOf } from "./place.js";
 import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
 import { overdueFor, waitsForOtherTypes, type Overdue } from "./turns.js";
-import { isShared, poolId, shareOf, type Ticket } from "./types.js";
+import { isSamePool, isShared, poolId, shareOf, type Ticket } from "./types.js";
 import type { Taker } from "./work.js";
 
+/** Lets a new take arrive: it is dropped at once if a limit says so, and otherwise gets a ticket. */
 export function arrive(txn: Txn, taker: Taker): void {
   const { draft, select } = taker;
-  // Another case has won in the same entry.
+  // Another case of the select has won in the same entry, or the state was removed.
   if (draft.removed || !draft.now.selects.includes(select)) return;
   const take = takeIn(select);
   const lacking = take.needs.filter((need) => !draft.now.places?.some((place) => isPlaceFor(place, take, need)));
@@ -36,8 +39,9 @@ export function arrive(txn: Txn, taker: Taker): void {
   const needs = lacking.sort(inOrder).map((need): Need => {
     const { full, fallback } = need;
     const kept = { ...shareOf(need), ...(fallback && { fallback }) };
-    // A holder is cancelled only for a take that can have its place.
-    const mayReplace = !isRate(openPool(txn, poolId(need))) && lacking.every((one) => isSame(one, need) || isOpen(one));
+    // A take may replace a holder only if none of its other limits is stopped. Otherwise it could not use the place.
+    const mayReplace =
+      !isRate(openPool(txn, poolId(need))) && lacking.every((one) => isSamePool(one, need) || isOpen(one));
     return full === "drop" || (full && mayReplace) ? { ...kept, full } : kept;
   });
   const age = (draft.now.life ??= txn.nextSeq());
@@ -47,7 +51,7 @@ export function arrive(txn: Txn, taker: Taker): void {
   advance(txn, ticket);
 }
 
-/** Offers that yield to one take that would be dropped otherwise. */
+/** At most this many offers yield to one take that would otherwise be dropped. */
 const yieldsMax = 100;
 
 /** Whether a take that does not wait finds room. Runs of other types for which no worker has come make way for it. */
@@ -63,17 +67,21 @@ function findsRoom(txn: Txn, { id }: Draft, need: Need): boolean {
   return false;
 }
 
+/** The overdue run gives up its claim or its offer, and keeps its turn. */
 export function makeWay(txn: Txn, { state, claim }: Overdue): void {
   if (claim) sendToWorker(txn, claim);
   else yieldOffer(txn, state);
 }
 
-/** The ticket with what offers need. */
+/**
+ * Adds the fields that offers need to a new ticket: its lane, its arrival, and what it inherits from an earlier offer.
+ */
 function withTurn(txn: Txn, { draft, select }: Taker, ticket: Ticket): Ticket {
   const { now, before } = draft;
   const take = takeIn(select);
   const hasLane = ticket.needs.some((need) => isShared(poolId(need))) && ({ hasLane: true } as const);
-  // A further attempt takes only the rates again. It goes first, because takes with claims there may wait for its other places.
+  // A further attempt of a step takes only the rates again. It goes first, because takes with claims at those rates may
+  // wait for the other places of this run.
   if (isInCode(take) && now.places?.some(({ as }) => as === take.as))
     return { ...ticket, ...hasLane, priority: Number.MAX_SAFE_INTEGER };
   if (!isOffered(txn, take)) return { ...ticket, ...hasLane };
@@ -85,13 +93,16 @@ function withTurn(txn: Txn, { draft, select }: Taker, ticket: Ticket): Ticket {
   const offered = { ...ticket, ...hasLane, ...arrival, yields: inherit(txn, dropEnded(txn, draft), ticket) };
   const isOfWorker = now.lastPut !== undefined || (before?.lock !== undefined && before.life === now.life);
   if (isOfWorker) return { ...offered, checkedAtMs: txn.nowMs };
-  // The code of a starter may be old, and a cancellation cannot be corrected. So only a worker's take replaces a run.
+  // The client that started the run may have old code, and a cancellation is final. So only a worker's take replaces a
+  // run.
   if (ticket.needs.some(({ full }) => full === "replace")) txn.limits.unchecked.push(ticket.seq);
   const needs = ticket.needs.map(({ full, ...need }) => (full === "drop" ? { ...need, full } : need));
   return { ...offered, needs };
 }
 
-/** The take resolves without places, so that a worker sees its run and takes again. The run keeps its turn meanwhile. */
+/**
+ * Resolves the take without places, so that a worker sees its run and takes again. The run keeps its turn meanwhile.
+ */
 export function sendToWorker(txn: Txn, ticket: Ticket): void {
   const taker = takerOf(txn, ticket);
   withdrawTicket(txn, ticket.seq);
@@ -99,20 +110,17 @@ export function sendToWorker(txn: Txn, ticket: Ticket): void {
   resolveTake(txn, taker, Math.floor(txn.nowMs));
 }
 
-/** A place that the state has counts as taken, unless the take asks for a further one under another name. */
+/** Whether a place that the state already has satisfies this need. It does not if the take asks under another name. */
 function isPlaceFor(place: Place, { as = place.as, earlier }: Take, need: Need): boolean {
-  return isSame(place, need) && (as === place.as || earlier !== undefined);
+  return isSamePool(place, need) && (as === place.as || earlier !== undefined);
 }
 
-function isSame(one: Pick<Need, "limit" | "key">, other: Need): boolean {
-  return one.limit === other.limit && one.key === other.key;
-}
-
+/** Tells the pool what only needs can know: the default value of the limit, and whether takes have weights. */
 function announce(txn: Txn, need: Need): void {
   const pool = changePool(txn, poolId(need));
   pool.fallback = need.fallback ?? pool.fallback;
   pool.isWeighed ||= need.weight !== undefined;
-  // A limit from an earlier cluster version has no row yet.
+  // A limit that was created before cluster version 4 has no row in the list of limits yet.
   listLimit(txn, need.limit);
 }
 
@@ -121,12 +129,15 @@ function inOrder(one: Need, other: Need): number {
   return widthOf(one) - widthOf(other) || (poolId(one) < poolId(other) ? -1 : 1);
 }
 
-/** A worker of 0.3.0 takes its limits one by one, and shared ones later. Any other order could deadlock with it. */
+/**
+ * Orders the limits that have keys, and those that have none: shared limits come last. Workers that still use gates
+ * (earlier/gates/) take their limits one by one in that order, and any other order could deadlock with them.
+ */
 function widthOf({ limit, key }: Need): number {
   return (key === undefined ? 2 : 0) + (readRuleId(splitId(limit).id)?.isShared ? 1 : 0);
 }
 
-/** The ticket has claims on all limits that it has reached. It joins the next queue, or gets its places. */
+/** Moves a ticket that has claims at all limits that it has reached: it joins the next queue, or gets its places. */
 function advance(txn: Txn, ticket: Ticket): void {
   const { ranks, needs, age } = ticket;
   if (ranks.length === needs.length) return grant(txn, ticket);
@@ -140,7 +151,7 @@ export function currentNeed({ needs, ranks }: Ticket): Need {
 }
 
 function stand(txn: Txn, ticket: Ticket): void {
-  // A pool that counted nothing when the take arrived has no record, so it has forgotten the need.
+  // A pool that counted nothing when the take arrived has no record, so the take must announce its need again.
   const need = currentNeed(ticket);
   const { fallback } = openPool(txn, poolId(need));
   announce(txn, fallback ? { ...need, fallback } : need);
@@ -174,7 +185,7 @@ function rowKey(list: "queue" | "claims", ticket: Ticket, at: number): string {
   return listKey(list, poolId(ticket.needs[at] as Need)) + positionOf(ticket, at);
 }
 
-/** The ticket fits into the limit at which it stands. */
+/** Lets the ticket pass the limit at which it stands. The caller has checked that it fits. */
 export function pass(txn: Txn, ticket: Ticket): void {
   const need = currentNeed(ticket);
   leaveQueue(txn, ticket);
@@ -184,13 +195,13 @@ export function pass(txn: Txn, ticket: Ticket): void {
   advance(txn, ticket);
 }
 
-/** The ticket stands again at its need number `at`, with the rank that it had there. */
+/** Sends the ticket back to the queue of its need number `at`, with the rank that it had there. */
 export function stepBack(txn: Txn, ticket: Ticket, at: number): void {
   giveUp(txn, ticket, at);
   stand(txn, { ...ticket, ranks: ticket.ranks.slice(0, at + 1) });
 }
 
-/** The ticket leaves its queue, and gives back its claims from the need number `from` on. */
+/** Removes the ticket from its queue, and releases its claims from the need number `from` on. */
 function giveUp(txn: Txn, ticket: Ticket, from: number): void {
   leaveQueue(txn, ticket);
   for (let at = from; at < ticket.ranks.length - 1; at++) {
@@ -200,7 +211,10 @@ function giveUp(txn: Txn, ticket: Ticket, from: number): void {
   }
 }
 
-/** The select no longer waits. It has no ticket if its take has not arrived, or has got its places. */
+/**
+ * Removes the ticket of a select that no longer waits. A take that has not arrived, or has got its places, has no
+ * ticket.
+ */
 export function withdrawTicket(txn: Txn, seq: number): void {
   const ticket = txn.get<Ticket>(keys.ticket(seq));
   if (ticket === undefined) return;
@@ -213,7 +227,7 @@ function endTicket(txn: Txn, ticket: Ticket): void {
   txn.del(keys.ticket(ticket.seq));
 }
 
-/** The claims become places. */
+/** Turns the claims of the ticket into places of its state, and resolves the take. */
 function grant(txn: Txn, ticket: Ticket): void {
   const taker = takerOf(txn, ticket);
   const { draft, select } = taker;
@@ -228,19 +242,6 @@ function grant(txn: Txn, ticket: Ticket): void {
   resolveTake(txn, taker, Math.floor(txn.nowMs));
   const lost = releaseOf(draft);
   if (lost) release(txn, lost);
-}
-
-/** A worker of an earlier release knows a place only by the name that it has given, even if the state had the place before. */
-function adaptToEarlier(txn: Txn, draft: Draft, { needs, as, earlier }: Take & { readonly as: string }): void {
-  const afterMs = earlier?.spentAfterMs;
-  draft.now.places &&= draft.now.places.map((place) => {
-    if (!needs.some((need) => isSame(place, need))) return place;
-    const { deadlineKey, ...rest } = place;
-    if (deadlineKey !== undefined) disarm(txn, deadlineKey);
-    const deadline = { kind: "spend", holder: draft.id, as } as const;
-    return afterMs ? { ...rest, as, deadlineKey: arm(txn, wholeMs(txn.nowMs + afterMs), deadline) } : { ...rest, as };
-  });
-  if (afterMs === 0) release(txn, { draft, how: (place) => (place.as === as ? "spend" : undefined) });
 }
 
 export function takerOf(txn: Txn, { state, seq }: Ticket): Taker {

@@ -1,5 +1,5 @@
 /**
- * Reads the lanes of a pool: whose turn it is, and which offer must yield. It changes nothing.
+ * Reads the lanes of a pool to find whose turn it is, and which offer must yield. This file changes nothing.
  *
  * Workers poll by type. So a run that waits for a worker holds up the later runs of its type, and no others.
  */
@@ -30,14 +30,14 @@ function isHeldUp(txn: Txn, pool: PoolId, { lane, position }: Pick<LaneRow, "lan
   return turn !== undefined && turn.position < position;
 }
 
-/** The first take of each lane that is not held up, the best first. Only a shared pool lists them. */
+/** The first take of each lane that is not held up, the best first. Only a shared pool has such lanes. */
 function freeHeads(txn: Txn, pool: PoolId): LaneRow[] {
   return firstsOfLanes(txn, "lanes", pool)
     .filter((head) => !isHeldUp(txn, pool, head))
     .sort(byPosition);
 }
 
-/** Whether all that waits at the pool is held up by runs of other types than this state has. */
+/** Whether all takes that wait at the pool are held up by runs whose type differs from that of this state. */
 export function waitsForOtherTypes(txn: Txn, pool: PoolId, state: StateId): boolean {
   return firstInLane(txn, "turns", pool, laneOf(state)) === undefined && nextInTurn(txn, pool) === undefined;
 }
@@ -53,14 +53,20 @@ export function offerBehind(txn: Txn, pool: PoolId, first: Row): StateId | undef
 export interface Overdue {
   readonly state: StateId;
   readonly dueMs: number;
-  /** It has no offer here, but a claim. At a later limit, it waits behind a run of its type that no worker has seen. */
+  /**
+   * Set if the run has a claim here instead of an offer. At a later limit, it waits behind a run of its type that no
+   * worker has seen.
+   */
   readonly claim?: Ticket;
 }
 
-/** Takes of one list that are looked at for their claims. */
+/** The search for stalled claims reads at most this many tickets of a list, so that an entry stays short. */
 const claimsMax = 16;
 
-/** Who makes way next for a take of this state. Of a lane, the worst one does, so that the lane keeps its order. */
+/**
+ * The run that makes way next for a take of this state. Within a lane that is the last run, so the lane keeps its
+ * order.
+ */
 export function overdueFor(txn: Txn, pool: PoolId, state: StateId): Overdue | undefined {
   const claims = someRows(txn, listKey("claims", pool), "last", claimsMax)
     .map((row) => ticketOf(txn, row))
@@ -74,6 +80,7 @@ export function overdueFor(txn: Txn, pool: PoolId, state: StateId): Overdue | un
   return others.sort((one, other) => one.dueMs - other.dueMs)[0];
 }
 
+/** The time from which the ticket counts as stalled: a run ahead of it in its lane has waited too long for a worker. */
 function stalledFromMs(txn: Txn, { needs, ranks, state }: Ticket): number {
   const pool = poolId(needs[ranks.length - 1] as Need);
   const unseen = [firstInLane(txn, "turns", pool, laneOf(state)), firstInLane(txn, "offers", pool, laneOf(state))];

@@ -20,6 +20,10 @@ export function isShared(pool: PoolId): boolean {
 /** What a need and a place have in common. */
 export type Share = Pick<Need, "limit" | "key" | "weight">;
 
+export function isSamePool(one: Pick<Need, "limit" | "key">, other: Need): boolean {
+  return one.limit === other.limit && one.key === other.key;
+}
+
 export function shareOf({ limit, key, weight }: Share): Share {
   return { limit, ...(key !== undefined && { key }), ...(weight !== undefined && { weight }) };
 }
@@ -27,9 +31,9 @@ export function shareOf({ limit, key, weight }: Share): Share {
 /** Weights that have started, by time, the oldest first. */
 export type Starts = readonly (readonly [atMs: number, weight: number])[];
 
-/** The sums of one key of a limit. It has a record only while it counts something. */
+/** The sums of one key of a limit. A pool has a record only while it counts something. */
 export interface Pool {
-  /** The weight of places and claims. At a rate these are reserved, and have not started. */
+  /** The weight of places and claims. At a rate, this weight is reserved and has not started yet. */
   readonly used: number;
   /** The takes in its queue, and their weight. */
   readonly waiting: number;
@@ -47,35 +51,46 @@ export interface Pool {
   readonly isWeighed: boolean;
   /** Some states that have places, for inspections. A state is here once for each of its places. */
   readonly holders: readonly StateId[];
-  /** The value while the limit has no state. */
+  /** The value of the limit while no state defines it. */
   readonly fallback?: Bound;
-  /** The sequence number of its last rest. From cluster version 4 on, as is the next. */
+  /** The sequence number of the pool's last rest. From cluster version 4 on. */
   readonly restSeq?: number;
-  /** Until then, a run that a worker refuses loses its turn at once (offer.ts). */
+  /** Until this time, a run that a worker refuses loses its turn at once (offer.ts). From cluster version 4 on. */
   readonly impatientUntilMs?: number;
   /** Key of the armed `pool` deadline. */
   readonly deadlineKey?: string;
 }
 
-/** A take that waits. It passes its limits in order: it has claims on those behind it, and stands in the queue of the next. */
+/**
+ * A waiting take. It passes its limits in order: it has claims at those that it has passed, and waits at the next one.
+ */
 export interface Ticket {
-  /** That of its select. */
+  /** The `seq` of the select that has the take. */
   readonly seq: number;
   readonly state: StateId;
   readonly priority: number;
   /** The life of its state: a lower one is older. */
   readonly age: number;
-  /** The needs that its state lacks. Only one that replaces others has `full`, or one that a full limit would have dropped. */
+  /**
+   * The needs for which the state has no place yet. A need keeps `full` only if it replaces others, or if a full limit
+   * would have dropped it.
+   */
   readonly needs: readonly Need[];
-  /** Its number in the queue of each limit that it has reached: its age in the first, and its arrival in the others. */
+  /**
+   * The rank of the take in each queue that it has reached: its age in the first, and its time of arrival in the
+   * others.
+   */
   readonly ranks: readonly number[];
-  /** That of its state. From cluster version 4 on, as are the next three. */
+  /** The `arrival` of its state. This field and the next three exist from cluster version 4 on. */
   readonly arrival?: number;
-  /** In a shared pool, it has a row in the lane of its type too. */
+  /** In a shared pool, the ticket also has a row in the lane of its type. */
   readonly hasLane?: true;
-  /** Its places will be an offer, which is due after this time. `ranks` are those of an earlier take of its run. */
+  /**
+   * Set if the places will be an offer, which yields after `afterMs`. `ranks` come from an earlier take of the same
+   * run.
+   */
   readonly yields?: { readonly afterMs: number; readonly ranks?: readonly number[] };
-  /** When a worker has made this take. Absent: it came with the start. */
+  /** When a worker has made this take. Absent if the take came with the start of the run. */
   readonly checkedAtMs?: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What the handlers of an entry leave to admit.ts. A refusal drops it with the transaction.
+ * The work on limits that the handlers of an entry note for admit.ts. A refusal drops it with the transaction.
  */
 import type { Rest } from "../command.js";
 import type { Draft } from "../states/draft.js";
@@ -13,7 +13,10 @@ export interface Taker {
   readonly select: Select;
 }
 
-/** What becomes of a place. `spend` turns one at a rate into a start, and keeps any other. `end` spends it or frees it. */
+/**
+ * What happens to a place. `free` releases it. `spend` turns a place at a rate into a start, and keeps any other place.
+ * `end` spends a place at a rate, and frees any other. Undefined keeps it.
+ */
 export type Fate = "free" | "spend" | "end" | undefined;
 
 export interface Release {
@@ -39,7 +42,7 @@ export class LimitWork {
   readonly arrivals: Taker[] = [];
   /** The `seq` of each select with a take that no longer waits. */
   readonly withdrawn: number[] = [];
-  /** States with an offer whose holder has stored something. */
+  /** States with an offer whose holder has committed. */
   readonly confirmed = new Set<Draft>();
   /** The offers that end in this entry. */
   readonly ended = new Map<Draft, Offer>();

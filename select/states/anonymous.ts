@@ -1,8 +1,8 @@
 /**
  * Plain requests: a send, a receive or a select that belongs to no state of a user.
  *
- * A hidden state carries the select while it waits. It is never listed or handed out, and its version does not count. A
- * demand of kind `select` knows which request waits.
+ * A hidden state carries the select while it waits. That state is never listed or delivered, and its version does not
+ * count. A demand of kind `select` knows which request waits.
  */
 
 import { newState } from "./draft.js";
@@ -38,7 +38,7 @@ export function receiveAtOnce(txn: Txn, chan: ChanId): void {
   carry(txn, { id: "1", cases: [{ op: "recv", chan }, { op: "default" }], choice: "order" });
 }
 
-/** Runs the select in a new hidden state. `seq` is for its demand. */
+/** Runs the select in a new hidden state. The returned `seq` is reserved for the demand, in case the select waits. */
 function carry(txn: Txn, spec: SelectSpec): { seq: number; id: StateId; result: Result | undefined } {
   const seq = txn.nextSeq();
   const id = carrierPrefix + seq.toString();

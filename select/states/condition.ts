@@ -1,5 +1,5 @@
 /**
- * The conditions of a change: `If-Match` names a version, and `If` names a life of the state and how far it is.
+ * The conditions of a change: `If-Match` names a version, and `If` names a life of the state and whether it has ended.
  */
 
 import { isEnded, type OpenState } from "./draft.js";
@@ -10,7 +10,10 @@ export function missing({ id }: { readonly id: string }): Refusal {
   return refuse("not_found", `there is no state ${id}`);
 }
 
-/** `If-Match`, which every mutation of a state may carry. It never matches version 0: there is no state. */
+/**
+ * Checks `If-Match`, which every mutation of a state may carry. Version 0 means that there is no state, and never
+ * matches.
+ */
 export function checkVersion(version: number, ifVersion: number | undefined): Refusal | undefined {
   if (ifVersion === undefined || (ifVersion === version && version > 0)) return undefined;
   return refuse("version_mismatch", `the version is ${version}`, { Version: version });

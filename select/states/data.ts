@@ -5,17 +5,19 @@
 
 import type { Draft } from "./draft.js";
 import { keys } from "../keys.js";
-import { depthOf, withMember } from "../json.js";
+import { depthOf, withField } from "../json.js";
 import { refuse, type Refusal } from "../outcome.js";
 import type { Packed, Raw, StateId } from "../types.js";
 import type { View } from "../view.js";
 
 type Records = Pick<View, "get" | "put" | "del">;
 
-/** Bytes of JSON text. With so much data and a handful of selects, the record of a state is still small for LevelDB. */
+/**
+ * Data up to this many bytes stays in the state's record. With a handful of selects, that is still small for LevelDB.
+ */
 export const dataInStateMax = 512;
 
-/** Call it at most once for a state that this entry creates. */
+/** Stores or removes the data. For a state that this entry creates, call it at most once. */
 export function writeData(txn: Records, { id, before, now }: Draft, data: Raw | undefined): void {
   const isApart = data !== undefined && data.length > dataInStateMax;
   if (isApart) txn.put(keys.data(id), data);
@@ -26,9 +28,9 @@ export function writeData(txn: Records, { id, before, now }: Draft, data: Raw | 
 /** Data that is nested again and again would grow beyond what readers can parse. One request is far below these limits. */
 const nested = { bytesMax: 16 * 1024 * 1024, depthMax: 128 } as const;
 
-/** Stores the object `data`, with the old data as its member `name`. */
+/** Stores the object `data`, with the old data as its field `name`. */
 export function nestData(txn: Records, draft: Draft, data: Raw, name: string): Refusal | undefined {
-  const whole = withMember(data, name, dataOf(txn, draft.now));
+  const whole = withField(data, name, dataOf(txn, draft.now));
   if (whole.length > nested.bytesMax) return refuse("too_large", `nested data has at most ${nested.bytesMax} bytes`);
   if (depthOf(whole) > nested.depthMax) return refuse("too_deep", `nested data has at most ${nested.depthMax} levels`);
   writeData(txn, draft, whole);

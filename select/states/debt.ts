@@ -1,6 +1,6 @@
 /**
- * A state with the label `slct=owed` is a run whose compensation has failed. It may be the only record of that debt, so
- * retention does not remove it, and no new state replaces it. Only a DELETE with `force` does.
+ * A state with the label `slct=owed` is a run with a failed compensation. The state may be the only record of that
+ * failure, so retention does not remove it, and no new state replaces it. Only a DELETE with `force` removes it.
  *
  * The engine reads the label and not the data, because a codec may hide the data.
  */
@@ -10,11 +10,11 @@ import type { Draft } from "./draft.js";
 import { refuse, type Refusal } from "../outcome.js";
 import type { Txn } from "../txn.js";
 
-export function owes(txn: Txn, { now }: Draft): boolean {
+export function hasFailedCompensation(txn: Txn, { now }: Draft): boolean {
   return now.labels?.includes(owedLabel) === true && txn.has("debts");
 }
 
 /** The refusal of a request that would remove such a state. */
 export function checkDebt(txn: Txn, draft: Draft): Refusal | undefined {
-  return owes(txn, draft) ? refuse("owed", owedText(draft.id), { ID: draft.id }) : undefined;
+  return hasFailedCompensation(txn, draft) ? refuse("owed", owedText(draft.id), { ID: draft.id }) : undefined;
 }

@@ -19,11 +19,14 @@ export interface Draft {
   readonly now: OpenState;
   /** What happened to the state; undefined if its version stays. */
   event: EventType | undefined;
-  /** The record changed, but not the version: a heartbeat. */
+  /** The record must be written, but its version stays, as after a heartbeat. */
   quiet: boolean;
   removed: boolean;
   woken: boolean;
-  /** It has changed without its holder: it loses its place among the pending states, and requests stop waiting for it. */
+  /**
+   * The state was changed without its holder. It loses its position among the pending states, and requests stop waiting
+   * for it.
+   */
   isForced: boolean;
   /** The final record, after {@link sealedState}. */
   record: State | undefined;
@@ -34,7 +37,7 @@ export interface DraftTxn {
   readonly nowMs: number;
   /** Opened states in the order in which they were opened. */
   readonly states: Map<StateId, Draft>;
-  /** States that may have become ready to be handed out, in that order. */
+  /** The states that may have become deliverable, in the order in which they were woken. */
   readonly woken: Draft[];
   get<T>(key: string): T | undefined;
 }
@@ -52,7 +55,7 @@ export function openState(txn: DraftTxn, id: StateId): Draft | undefined {
   return draft;
 }
 
-/** The caller has checked that no state has this ID. */
+/** Creates the draft of a new state. The caller has checked that no state has this ID. */
 export function newState(txn: DraftTxn, id: StateId): Draft {
   const draft = draftOf(id, undefined, blank(id, txn.nowMs));
   txn.states.set(id, draft);
@@ -70,7 +73,10 @@ export function peekState(txn: DraftTxn, id: StateId): State | OpenState | undef
   return txn.get<State>(keys.state(id));
 }
 
-/** The event of an entry is the one with most weight: what a client did says more than what followed from it. */
+/**
+ * A state has one event for each entry: the one with most weight. What a client did says more than what followed from
+ * it.
+ */
 const weight: Partial<Record<EventType, number>> = {
   "state.deleted": 5,
   "state.created": 4,
@@ -84,7 +90,7 @@ export function touch(draft: Draft, event: EventType): void {
   if (draft.event === undefined || weightOf(event) > weightOf(draft.event)) draft.event = event;
 }
 
-/** Call it when the state may have become ready to be handed out: settle.ts looks at it at the end of the entry. */
+/** Notes that the state may have become deliverable, so that settle.ts looks at it at the end of the entry. */
 export function wake(txn: DraftTxn, draft: Draft): void {
   if (draft.woken) return;
   draft.woken = true;
@@ -110,7 +116,7 @@ export function endsNow({ before, now, removed }: Draft): boolean {
   return (removed || isOver(now)) && (before === undefined || !isOver(before));
 }
 
-/** Whether the state can be handed out now. */
+/** Whether the state can be delivered now. */
 export function canDeliver(draft: Draft): boolean {
   const { now } = draft;
   if (draft.removed || now.anonymous || now.paused || now.lock || now.delayed) return false;

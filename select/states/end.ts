@@ -17,7 +17,7 @@ export function closeAtEnd(txn: Txn, draft: Draft): void {
   if (atEnd !== undefined && endsNow(draft)) for (const one of atEnd) closeIfOpen(txn, draft, one);
 }
 
-/** A channel that nobody has made or owns would stay closed for ever. So it belongs to the state from now on. */
+/** Closes the channel. One that nobody has made or owns would stay closed for ever, so the state becomes its owner. */
 export function closeIfOpen(txn: Txn, draft: Draft, closing: Closing): void {
   const chan = openChan(txn, closing.chan);
   if (chan.closed || (draft.removed && !isKnown(chan))) return;
@@ -27,8 +27,8 @@ export function closeIfOpen(txn: Txn, draft: Draft, closing: Closing): void {
 }
 
 /**
- * The pause ends when the select resolves. It also ends with a lease that has not delivered the result, because the holder
- * has paused the state without knowing of it. A later pause stays.
+ * Ends a pause when the `resumeOn` select resolves. The pause also ends together with a lease that has not delivered
+ * the result, because the holder has paused the state without knowing of it. A later pause stays.
  */
 export function resumeIfDue(txn: Txn, draft: Draft): void {
   const { now, before } = draft;

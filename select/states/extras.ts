@@ -16,10 +16,12 @@ import type { Callback, Raw, SelectSpec, SpawnReport, StateId } from "../types.j
 import type { Txn } from "../txn.js";
 import { refuse } from "../outcome.js";
 
-/** Called after all states of the entry have their final version. */
+/** Reports on the spawned states. It is called when all states of the entry have their final version. */
 export type Reports = () => SpawnReport[];
 
-/** All of it happens later in the entry. @returns what to tell about `Spawn`, if the request has it */
+/**
+ * Adds the extras to the parts that run later in the entry. @returns the reports about `Spawn`, if the request has it
+ */
 export function applyExtras(
   txn: Txn,
   draft: Draft,
@@ -51,7 +53,7 @@ export interface NewState extends Traits {
   readonly callback?: Callback;
 }
 
-/** The caller has checked that the ID is free, and registers the selects. */
+/** Creates a state without selects. The caller has checked that the ID is free, and registers the selects. */
 export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
   const { id, data, vars, callback } = spec;
   const draft = newState(txn, id);
@@ -85,7 +87,7 @@ interface Child {
   draft: Draft | undefined;
 }
 
-/** Before selects of this entry wait there. */
+/** Clears the channels of a new child. That must happen before the selects of this entry wait at those channels. */
 function freeForChild(txn: Txn, { id, own = [] }: SpawnSpec): void {
   if (!txn.has("owners")) return;
   for (const one of own) txn.parts.push(() => (stateExists(txn, id) ? undefined : freeForRun(txn, one, id)));

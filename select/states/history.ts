@@ -21,10 +21,10 @@ interface HistoryTxn extends Omit<ChanTxn, "put"> {
 export const changesMax = 100;
 const pageChanges = 8;
 const ringPages = Math.ceil(changesMax / pageChanges);
-/** Characters of a reason or an error. */
+/** A reason or an error is cut to this many characters. */
 const textMax = 200;
 
-/** In place of the ID of a state: a plain request. */
+/** The history writes this instead of the ID of a state if the other side is a plain request. */
 export const plainRequest = "";
 
 /** `text`: the ID of a select, a worker, a reason or an error. `other`: the state on the other side. */
@@ -53,7 +53,8 @@ export function noteResult(txn: HistoryTxn, draft: Draft, { op, ok, select, chan
   if (op === "take") return;
   if (op === "time" || op === "default") return note(txn, draft, op, select);
   const { other, sinceMs = txn.nowMs } = met;
-  note(txn, draft, ok ? (op === "send" ? "sent" : "received") : "closed", select, other, chan);
+  const moved = op === "send" ? "sent" : "received";
+  note(txn, draft, ok ? moved : "closed", select, other, chan);
   if (!ok || chan == null) return;
   const state = nameOf(draft.id);
   txn.effects.push({ kind: "moved", chan, side: op, state, other, waitedMs: txn.nowMs - sinceMs });
@@ -64,7 +65,9 @@ export function noteResult(txn: HistoryTxn, draft: Draft, { op, ok, select, chan
   }
 }
 
-/** Begins the ID of the hidden state of a plain request. IDs that clients choose contain no control characters. */
+/**
+ * The ID of the hidden state of a plain request has this prefix. IDs that clients choose contain no control characters.
+ */
 export const carrierPrefix = "\u0001";
 
 export function nameOf(id: string): string {
@@ -76,7 +79,7 @@ export function historyKeys({ id, history }: State | Draft["now"]): string[] {
   return Array.from({ length }, (_, page) => keys.history(id, page));
 }
 
-/** The newest first. */
+/** The last changes of the state, the newest first. */
 export function changesOf(records: Pick<View, "get">, { id, history, packed }: State): Change[] {
   if (history === undefined) return [];
   const pages = Math.floor(history.count / pageChanges);

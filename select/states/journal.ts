@@ -1,8 +1,8 @@
 /**
- * The journal of a state: a list beside its data that grows without being written again.
+ * The journal of a state: a list that is stored apart from its data, so that it can grow without being written again.
  *
- * Each entry has a record of its own, under its position. What lies behind the end of the list counts as not there: it
- * is removed in pieces, or overwritten before that.
+ * Each entry has a record of its own, under its position. Records behind the end of the list count as deleted: the
+ * engine removes them in pieces, unless new entries overwrite them first.
  */
 
 import { invariant } from "../../protocol/frozen/invariant.js";
@@ -17,7 +17,7 @@ import type { Txn } from "../txn.js";
 import type { View } from "../view.js";
 import { refuse } from "../outcome.js";
 
-/** Entries that one state can have. */
+/** The maximum number of entries in the journal of one state. */
 export const journalMax = 1_000_000;
 
 /** @param length entries that the state has */
@@ -31,7 +31,7 @@ export function checkJournal(length: number, { keep = length, add = [] }: Journa
   return refuse("too_many", `a journal has at most ${journalMax} entries`, { JournalLength: length });
 }
 
-/** The change was checked. */
+/** Applies a change that {@link checkJournal} has accepted. */
 export function writeJournal(txn: Txn, { id, now }: Draft, { keep, add = [] }: JournalChange): void {
   const before = now.journal?.length ?? 0;
   const kept = keep ?? before;
@@ -50,7 +50,10 @@ interface EntryRange {
   readonly to: number;
 }
 
-/** Removes the entries of the range that are no longer in the journal. If there are many, in several entries of the log. */
+/**
+ * Removes the records of the range that are no longer in the journal. A deadline leaves a long rest to later log
+ * entries.
+ */
 export function removeEntries(txn: Txn, { owner, from, to }: EntryRange): void {
   const first = Math.min(to, Math.max(from, lengthNow(txn, owner)));
   const end = Math.min(to, first + removedMax - txn.removed);

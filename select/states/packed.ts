@@ -1,8 +1,9 @@
 /**
  * The format of a packed state: the one record of a state that has ended. From cluster version 4 on.
  *
- * It holds the records that would otherwise stand under keys of their own: its idle channels, its data, the pages of its
- * history, and the remembered response to its start. packing.ts decides when. The reasons: docs/decisions/010-leveldb.md.
+ * The record contains those records that would otherwise have keys of their own: the state's idle channels, its data,
+ * the pages of its history, and the remembered response to its start. packing.ts decides when a state is packed. The
+ * reasons are in docs/decisions/010-leveldb.md.
  */
 
 import { present } from "../../protocol/frozen/present.js";

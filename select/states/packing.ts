@@ -1,8 +1,9 @@
 /**
  * Packs the states that end in an entry, and unpacks those that an entry changes (packed.ts).
  *
- * Handlers see only separate records. An entry that changes one record of a packed state gets all of them back, and then
- * packs what it can. So no record is ever both packed and alone. That depends on the records only, so replicas agree.
+ * Handlers see only separate records. An entry that changes one record of a packed state separates all of them, and
+ * then packs again what it can. So no record is ever both packed and separate. Packing depends only on the records, so
+ * replicas agree.
  */
 
 import { present } from "../../protocol/frozen/present.js";
@@ -51,7 +52,10 @@ export class Packing {
     return state?.packed === undefined ? undefined : this.#open(state).get(key);
   }
 
-  /** The entry is about to remove this packed state. Unless it has read the state already, it gets a stand-in from the deadline. */
+  /**
+   * Prepares the removal of a packed state without reading it. Unless the entry has read the state already, it gets a
+   * stand-in that is built from the deadline.
+   */
   skipReading(id: StateId, removal: Removal): void {
     if (!this.#opened?.has(id)) this.#open(standIn(id, removal));
   }
@@ -77,7 +81,7 @@ export class Packing {
     }
     const effects: Effect[] = [];
     for (const key of separated) {
-      // It has no record on the disk, and the store would look for one to delete.
+      // A record that was packed has no key of its own on disk, so the store need not delete one.
       if (this.#writes.get(key) === undefined) this.#writes.delete(key);
       else if (isDeadlineKey(key)) effects.push({ kind: "armed", key });
     }
@@ -92,7 +96,10 @@ export class Packing {
     return records;
   }
 
-  /** If the entry has changed one record of a packed state, it writes the others too. @returns whether it has */
+  /**
+   * If the entry has changed one record of a packed state, writes the others too. @returns whether the entry has
+   * changed one
+   */
   #separate(id: StateId, records: ReadonlyMap<string, unknown>, separated: Set<string>): boolean {
     if (![...records.keys()].some((key) => this.#writes.has(key))) return false;
     for (const [key, record] of records) {
@@ -153,7 +160,7 @@ export class Packing {
     return { answer: response, deadlineKey };
   }
 
-  /** The record under its own key, with the writes of the entry. */
+  /** The record under its own key, outside of any packed state, with the writes of this entry. */
   #alone<T>(key: string): T | undefined {
     return (this.#writes.has(key) ? this.#writes.get(key) : this.#view.get(key)) as T | undefined;
   }
@@ -168,7 +175,9 @@ function isPackable({ owners, count, sendq, recvq, closed }: Chan): boolean {
   return isIdle && owners !== undefined && (closed?.value?.length ?? 0) <= packedBytesMax;
 }
 
-/** @returns undefined if the removal has to read the state, because that shares a channel, or has further records */
+/**
+ * @returns undefined if the removal has to read the state, because the state shares a channel or has further records
+ */
 function removalOf(state: State, packed: Packed): Removal | undefined {
   const { status, createdAtMs, updatedAtMs, labels, listed = [], life, journal } = state;
   if (state.data === undefined && packed.data === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * Decides what a put-back does to the selects of a state: which stay, which go, which are new.
+ * Decides what a commit does to the selects of a state: which stay, which go, and which are new.
  *
- * The rules protect the client: no result is lost, and none counts as processed before the client has seen it.
+ * The rules protect the client: no result is lost, and none counts as handled before the client has seen it.
  */
 
 import { isSameJson } from "../json.js";
@@ -20,14 +20,14 @@ export interface Plan {
   readonly added: readonly SelectSpec[];
 }
 
-/** The selects of a state, and what the put-back says about them. */
-export interface Held {
+/** The selects of a state, and what the commit says about them. */
+export interface CommitSelects {
   readonly selects: readonly Select[];
   readonly delivered: readonly SelectId[];
   /** A checkpoint: delivered selects stay. */
   readonly hold: boolean;
   readonly cancel: readonly SelectId[];
-  /** Those of `cancel` that may be listed again. */
+  /** The selects of `cancel` that the commit may list again as new ones. */
   readonly replace: readonly SelectId[];
   readonly nowMs: number;
 }
@@ -41,55 +41,55 @@ export function checkNew(specs: readonly SelectSpec[], selectsMax: number): Refu
 }
 
 /** PUT lists all selects that the state has afterwards. */
-export function planPut(specs: readonly SelectSpec[], held: Held): Plan | Refusal {
-  const refusal = checkShape(specs) ?? checkCancel(held, new Set(specs.map((spec) => spec.id)));
+export function planPut(specs: readonly SelectSpec[], current: CommitSelects): Plan | Refusal {
+  const refusal = checkShape(specs) ?? checkCancel(current, new Set(specs.map((spec) => spec.id)));
   if (refusal) return refusal;
-  const known = new Map(held.selects.map((select) => [select.id, select]));
-  for (const id of held.replace) known.delete(id);
+  const known = new Map(current.selects.map((select) => [select.id, select]));
+  for (const id of current.replace) known.delete(id);
   const added: SelectSpec[] = [];
   const unprocessed: SelectId[] = [];
   const changed = new Set<SelectId>();
-  const delivered = new Set(held.delivered);
+  const delivered = new Set(current.delivered);
   for (const spec of specs) {
     const select = known.get(spec.id);
-    if (select && delivered.has(spec.id) && !held.hold) {
+    if (select && delivered.has(spec.id) && !current.hold) {
       if (spec.carriesResult) unprocessed.push(spec.id);
       else added.push(spec);
     } else if (!select) {
       if (spec.carriesResult) return badSelect(spec.id, "is new and cannot carry a result");
       added.push(spec);
-    } else if (!isUnchanged(select, spec, held.nowMs)) {
+    } else if (!isUnchanged(select, spec, current.nowMs)) {
       if (select.result) return badSelect(spec.id, "has resolved and cannot be reused yet");
       changed.add(spec.id);
     }
   }
   if (unprocessed.length > 0) return notProcessed(unprocessed);
-  const there = new Set([...specs.map((spec) => spec.id), ...held.cancel]);
-  const dropped = held.selects.filter(({ id, result }) => !result && (changed.has(id) || !there.has(id)));
+  const there = new Set([...specs.map((spec) => spec.id), ...current.cancel]);
+  const dropped = current.selects.filter(({ id, result }) => !result && (changed.has(id) || !there.has(id)));
   if (dropped.length > 0) {
     const ids = dropped.map((select) => select.id);
     return refuse("select_dropped", `unresolved selects are missing or changed: ${ids.join(", ")}`, { Selects: ids });
   }
-  return { ok: true, ...keep(held), added };
+  return { ok: true, ...keep(current), added };
 }
 
 /** PATCH adds selects. Delivered selects go, all others stay. */
-export function planPatch(specs: readonly SelectSpec[], held: Held): Plan | Refusal {
-  const refusal = checkShape(specs) ?? checkCancel(held, new Set(specs.map((spec) => spec.id)));
+export function planPatch(specs: readonly SelectSpec[], current: CommitSelects): Plan | Refusal {
+  const refusal = checkShape(specs) ?? checkCancel(current, new Set(specs.map((spec) => spec.id)));
   if (refusal) return refusal;
-  const { kept, cancelled } = keep(held);
+  const { kept, cancelled } = keep(current);
   const taken = new Set(kept.map((select) => select.id));
   const twice = specs.find((spec) => taken.has(spec.id));
   if (twice) return badSelect(twice.id, "is there already");
   const carriers = specs.filter((spec) => spec.carriesResult).map((spec) => spec.id);
-  const unprocessed = carriers.filter((id) => held.delivered.includes(id));
+  const unprocessed = carriers.filter((id) => current.delivered.includes(id));
   if (unprocessed.length > 0) return notProcessed(unprocessed);
   if (carriers[0] !== undefined) return badSelect(carriers[0], "is new and cannot carry a result");
   return { ok: true, kept, cancelled, added: specs };
 }
 
-/** A forced PATCH replaces all selects, also those with a result that nobody has seen. */
-export function planForced(specs: readonly SelectSpec[], { selects }: Held): Plan | Refusal {
+/** A forced PATCH replaces all selects, even those with a result that nobody has seen. */
+export function planForced(specs: readonly SelectSpec[], { selects }: CommitSelects): Plan | Refusal {
   return checkNew(specs, Infinity) ?? { ok: true, kept: [], cancelled: selects, added: specs };
 }
 
@@ -98,7 +98,7 @@ export function tooMany(selectsMax: number): Refusal {
 }
 
 /** Cancelled selects go, and so do delivered ones, except in a checkpoint. All others stay. */
-function keep({ selects, delivered, hold, cancel }: Held): Pick<Plan, "kept" | "cancelled"> {
+function keep({ selects, delivered, hold, cancel }: CommitSelects): Pick<Plan, "kept" | "cancelled"> {
   if (cancel.length === 0 && (hold || delivered.length === 0)) return { kept: selects, cancelled: [] };
   const withdrawn = new Set(cancel);
   const gone = new Set(hold ? cancel : [...cancel, ...delivered]);
@@ -123,7 +123,7 @@ function checkShape(specs: readonly SelectSpec[]): Refusal | undefined {
   return undefined;
 }
 
-function checkCancel({ selects, cancel, replace }: Held, listed: ReadonlySet<SelectId>): Refusal | undefined {
+function checkCancel({ selects, cancel, replace }: CommitSelects, listed: ReadonlySet<SelectId>): Refusal | undefined {
   for (const id of cancel) {
     const select = selects.find((one) => one.id === id);
     if (!select) return badSelect(id, "is cancelled but unknown");
@@ -143,7 +143,7 @@ function notProcessed(ids: readonly SelectId[]): Refusal {
   return refuse("result_not_processed", `delivered results are still there: ${ids.join(", ")}`, { Selects: ids });
 }
 
-/** Whether the client sends the select as it wrote it first, or as it was answered. */
+/** Whether the client sends the select as it wrote it first, or as a response has shown it. */
 function isUnchanged(select: Select, spec: SelectSpec, nowMs: number): boolean {
   if (select.choice !== storedChoice(spec.choice) || select.cases.length !== spec.cases.length) return false;
   return select.cases.every((one, at) => {
@@ -162,7 +162,7 @@ function isSameCase(one: Case, spec: CaseSpec, nowMs: number): boolean {
   return one.op !== "send" || (other.op === "send" && isSameData(one.data, other.data));
 }
 
-/** No answer shows `earlier`. */
+/** The comparison ignores `earlier`, because no response shows that field. */
 function isSameTake(one: Take, spec: Take): boolean {
   const textOf = ({ needs, as, evict, isRevocable, notBeforeMs }: Take) =>
     JSON.stringify([needs, as, evict?.chan, isRevocable, notBeforeMs && wholeMs(notBeforeMs)]);

@@ -1,5 +1,5 @@
 /**
- * PUT and PATCH of a state: put it back under its lock, or change it without. start.ts has the PUT without a lock.
+ * PUT and PATCH of a state: commit it under its lease, or change it without one. start.ts has the PUT without a lock.
  */
 
 import { applyClose } from "../channels/commands.js";
@@ -11,7 +11,7 @@ import { note } from "./history.js";
 import { checkJournal, writeJournal } from "./journal.js";
 import { confirmPlaces } from "../limits/place.js";
 import { applyExtras, writeTraits, type Reports } from "./extras.js";
-import { planForced, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
+import { planForced, planPatch, planPut, tooMany, type CommitSelects, type Plan } from "./plan.js";
 import { withdrawSelects } from "../select.js";
 import { deliveryOf } from "./settle.js";
 import { startState } from "./start.js";
@@ -41,13 +41,13 @@ export function patchState(txn: Txn, command: PatchCommand): Handled {
   return repeat(txn, draft, command) ?? commit(txn, draft, command);
 }
 
-/** The callback of a paused state that nobody holds can be changed without a lock, and nothing else with it. */
+/** Whether the PATCH changes only the callback of a paused state that nobody holds. Such a correction needs no lock. */
 function isCorrection({ now }: Draft, command: PatchCommand): boolean {
   if (command.callback === undefined || !now.paused || now.lock) return false;
-  return Object.keys(command).every((member) => correctionMembers.has(member));
+  return Object.keys(command).every((field) => correctionFields.has(field));
 }
 
-const correctionMembers = new Set(["kind", "id", "digest", "callback", "ifVersion", "requestId", "wait"]);
+const correctionFields = new Set(["kind", "id", "digest", "callback", "ifVersion", "requestId", "wait"]);
 
 function correct(txn: Txn, draft: Draft, command: PatchCommand): Handled {
   const mismatch = checkVersion(draft.now.version, command.ifVersion);
@@ -60,10 +60,10 @@ function correct(txn: Txn, draft: Draft, command: PatchCommand): Handled {
 
 /** A PATCH that has only `If` and `Close` leaves the state as it is, so it needs no lock. */
 function isConditionalClose(command: PatchCommand): boolean {
-  return command.if !== undefined && Object.keys(command).every((member) => closeMembers.has(member));
+  return command.if !== undefined && Object.keys(command).every((field) => closeFields.has(field));
 }
 
-const closeMembers = new Set(["kind", "id", "digest", "if", "close", "ifVersion", "requestId"]);
+const closeFields = new Set(["kind", "id", "digest", "if", "close", "ifVersion", "requestId"]);
 
 function closeIf(txn: Txn, draft: Draft, command: PatchCommand): Handled {
   const mismatch = checkConditions(draft, command);
@@ -106,7 +106,7 @@ function checkConditions(draft: Draft | undefined, command: StateCommit): Refusa
 }
 
 function planOf(txn: Txn, { now }: Draft, command: StateCommit): Plan | Refusal {
-  const held: Held = {
+  const current: CommitSelects = {
     selects: now.selects,
     delivered: now.lock?.delivered ?? [],
     hold: command.hold ?? false,
@@ -114,24 +114,27 @@ function planOf(txn: Txn, { now }: Draft, command: StateCommit): Plan | Refusal 
     replace: command.replace ?? [],
     nowMs: txn.nowMs,
   };
-  if (command.kind === "put") return planPut(command.selects, held);
-  if (command.amend) return planPatch(command.add ?? [], { ...held, delivered: [] });
-  return command.force ? planForced(command.add ?? [], held) : planPatch(command.add ?? [], held);
+  if (command.kind === "put") return planPut(command.selects, current);
+  if (command.amend) return planPatch(command.add ?? [], { ...current, delivered: [] });
+  return command.force ? planForced(command.add ?? [], current) : planPatch(command.add ?? [], current);
 }
 
-/** What a forced change does besides a put-back. */
+/** Does what a forced change does beyond a commit: it ends the pause, and the waits of the last holder. */
 function takeOver(txn: Txn, draft: Draft): void {
   if (draft.now.paused) resume(txn, draft);
   draft.isForced = true;
   wake(txn, draft);
 }
 
-/** The holder would overwrite new data, so it loses its lease. The next one gets the same results, and its details. */
+/**
+ * Amends a state. Its holder would overwrite new data, so it loses its lease. The next holder gets the same results,
+ * and the details of the lost lease.
+ */
 function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: StateCommit): void {
   touch(draft, "state.changed");
   if (draft.now.paused) resume(txn, draft);
   else note(txn, draft, "changed");
-  // The place among the pending states depends on the callback and the priority.
+  // The position among the pending states depends on the callback and the priority, so those count as changes too.
   if ([data, journal, callback, priority].every((field) => field === undefined)) return;
   if (draft.now.lock) confirmPlaces(txn, draft);
   abandonLease(txn, draft);
@@ -167,7 +170,7 @@ function endTurn(txn: Txn, draft: Draft, hold: boolean): void {
   now.failingSinceMs = undefined;
 }
 
-/** Each put-back decides again how the state ends, if it has no selects then. */
+/** Each commit decides again whether the state counts as failed, in case it leaves the state without selects. */
 function noteEnd(txn: Txn, { now }: Draft, { failed }: StateCommit): void {
   now.failed = txn.has("failed") && failed === true ? true : undefined;
 }
@@ -203,8 +206,8 @@ function finish(txn: Txn, draft: Draft, { command, reports, created }: Finish): 
 }
 
 /**
- * A repetition of the last accepted put-back gets the same answer, even if the state has changed since. With `?wait` it
- * waits again. If the sender still has the lock, because it was a checkpoint, the lease is extended.
+ * A repetition of the last accepted commit gets the same response, even if the state has changed since. With `?wait` it
+ * waits again. If the commit was a checkpoint and the sender still has the lease, the lease is extended.
  */
 function repeat(txn: Txn, draft: Draft, command: StateCommit): Handled | undefined {
   const { lastPut } = draft.now;
@@ -214,7 +217,7 @@ function repeat(txn: Txn, draft: Draft, command: StateCommit): Handled | undefin
     draft.quiet = true;
   }
   startWait(txn, draft, command);
-  return { ok: true, answer: () => waited(txn, lastPut.answer), repeated: true };
+  return { ok: true, respond: () => waited(txn, lastPut.answer), repeated: true };
 }
 
 /** PUT and PATCH with the same body are different requests. */
@@ -222,7 +225,10 @@ function digestOf({ kind, digest }: StateCommit): string {
   return `${kind} ${digest}`;
 }
 
-/** A state with a callback is handed out to the callback only, so nobody can wait for it. */
+/**
+ * Starts the wait of `PUT ?wait`. A state with a callback is delivered only to the callback, so no client can wait for
+ * it.
+ */
 function startWait(txn: Txn, draft: Draft, command: StateCommit): void {
   const again = command.kind === "put" && txn.has("claims") ? command.again : undefined;
   const wait = draft.now.callback ? again : command.wait;

@@ -16,13 +16,16 @@ import { freeChan, setOwners } from "../channels/owner.js";
 import type { Txn } from "../txn.js";
 import type { CaseSpec, ChanId, Owner, Raw, RunMeant, StateId } from "../types.js";
 
-/** Fewer than a channel may have owners, so that it always has room for a new run and its parent. */
+/** This is less than the maximum number of owners, so that a channel always has room for a new run and its parent. */
 const referencesMax = 90;
 
-/** The state has spawned the run `id`, or has found that it exists. A full channel takes no further owner, and refuses nothing. */
+/**
+ * Makes the state an owner of the result of the run `id`, which it has spawned or found. A channel that has no room for
+ * another owner stays as it is, and the entry is not refused.
+ */
 export function referTo(txn: Txn, draft: Draft, id: StateId): void {
   const chan = openChan(txn, resultChannel(id));
-  // A run of cluster version 1 does not own its result, which would then go with the first owner.
+  // A run from cluster version 1 does not own its result channel. The result would be deleted with the first owner.
   if (draft.id === id || !chan.owners.some(({ state }) => state === id)) return;
   const others = chan.owners.filter((one) => !isOf(draft, one));
   const needsRoom = others.length === chan.owners.length && others.length >= referencesMax;
@@ -33,13 +36,15 @@ export function referTo(txn: Txn, draft: Draft, id: StateId): void {
   setOwners(txn, chan, [...others.filter((one) => one !== leaving), owner]);
 }
 
-/** An owner that has received the result, or is deleted. */
+/** Finds an owner that no longer needs the result, because it has received the result or is deleted. */
 function needlessOwner(txn: Txn, chan: ChanDraft, id: StateId): Owner | undefined {
   const others = chan.owners.filter(({ state }) => state !== id);
   return others.find(({ isUnread }) => !isUnread) ?? others.find((one) => !isOwner(txn, chan.id, one));
 }
 
-/** As `freeChan`. If it is the result channel of the new state, its other owners have meant an earlier run. */
+/**
+ * Frees a channel like `freeChan`. If it is the new state's result channel, its other owners refer to an earlier run.
+ */
 export function freeForRun(txn: Txn, id: ChanId, state: StateId): void {
   if (!txn.has("references") || id !== resultChannel(state)) return freeChan(txn, id, state);
   const chan = openChan(txn, id);
@@ -51,7 +56,7 @@ export function freeForRun(txn: Txn, id: ChanId, state: StateId): void {
   setOwners(txn, chan, [...own, ...earlier]);
 }
 
-/** The state has received from this closed channel, or has learnt that its run is gone. */
+/** Notes that the state has received from this closed channel, or has learnt that its run is gone. */
 export function noteRead(txn: Txn, draft: Draft, id: ChanId): void {
   const chan = openChan(txn, id);
   const owner = chan.owners.find((one) => one.isUnread && isOf(draft, one));

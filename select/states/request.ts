@@ -1,7 +1,7 @@
 /**
- * Request-Id: a repeated request gets the answer of the first one, or waits together with it.
+ * Request-Id: a repeated request gets the response of the first one, or waits together with it.
  *
- * An answer is remembered per route, target and ID, even if the state is deleted. A refusal is not remembered: the
+ * A response is remembered per route, target and ID, even if the state is deleted. A refusal is not remembered, so its
  * repetition is a new attempt.
  */
 
@@ -13,7 +13,7 @@ import type { Ref } from "../types.js";
 import type { Txn } from "../txn.js";
 import { refuse, type Handled } from "../outcome.js";
 
-/** Key of the remembered answer; undefined without a Request-Id. */
+/** The key of the remembered response. Undefined without a Request-Id. */
 export function requestKeyOf(command: Command): string | undefined {
   if (!("requestId" in command) || command.requestId === undefined) return undefined;
   if (command.kind === "select") return keys.request(command.route, "", command.requestId);
@@ -39,7 +39,7 @@ export function recall(
   return response === undefined ? refuse("not_ready", "the first request still waits") : repeated(response);
 }
 
-/** Remembers the answer of the entry. If the request waits, {@link settleMemory} adds the final answer later. */
+/** Remembers the response of the entry. If the request waits, {@link settleMemory} adds the final response later. */
 export function remember(txn: Txn, response: EngineResponse): void {
   if (txn.requestKey === undefined) return;
   if (response.kind !== "parked" || txn.parkedSeq === undefined) return keep(txn, txn.requestKey, response);
@@ -50,8 +50,8 @@ export function remember(txn: Txn, response: EngineResponse): void {
 }
 
 /**
- * A remembered request no longer waits. Without `final` it got nothing: a plain request is forgotten, a PUT keeps the
- * answer that it had.
+ * Notes that a remembered request no longer waits. Without `final` the request got nothing: a plain request is then
+ * forgotten, and a PUT keeps the response that it had.
  */
 export function settleMemory(
   txn: Txn,
@@ -73,5 +73,5 @@ function keep(txn: Txn, key: string, response: EngineResponse): void {
 }
 
 function repeated(response: EngineResponse): Handled {
-  return { ok: true, answer: () => response, repeated: true };
+  return { ok: true, respond: () => response, repeated: true };
 }

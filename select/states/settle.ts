@@ -1,13 +1,13 @@
 /**
  * The end of an accepted entry, in two steps that cannot fail.
  *
- * To settle gives states that became pending to parked demands, and sets the status and version of every changed state.
- * Then machine.ts composes the answer. To seal writes the records and collects the effects.
+ * Settling gives the states that became pending to parked demands, and sets the status and version of every changed
+ * state. Then machine.ts composes the response. Sealing writes the records and collects the effects.
  */
 
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { dataOf } from "./data.js";
-import { owes } from "./debt.js";
+import { hasFailedCompensation } from "./debt.js";
 import { canDeliver, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
 import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
@@ -21,19 +21,23 @@ import type { EngineResponse, StateDelivery } from "../outcome.js";
 import type { PendingRecord } from "../leases/pending.js";
 import type { OwnWait, Txn } from "../txn.js";
 
-/** Of the states that one entry wakes, parked demands get those with the highest priority. */
+/** Sorts the states that one entry wakes, so that parked demands get those with the highest priority. */
 export function byPriority(a: Draft, b: Draft): number {
   return (b.now.priority ?? 0) - (a.now.priority ?? 0);
 }
 
-/** The state may have become ready to be handed out. */
+/** Delivers or queues a state that may have become deliverable. */
 export function settleWoken(txn: Txn, draft: Draft): void {
   if (draft.isForced) startAfresh(txn, draft);
   resumeIfDue(txn, draft);
-  if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canDeliver(draft)) place(txn, draft);
+  if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canDeliver(draft))
+    deliverOrQueue(txn, draft);
 }
 
-/** The last holder no longer knows the state, so its wait ends without it. The priority or the callback may be new. */
+/**
+ * After a forced change, the last holder's copy of the state is out of date, so its wait ends without the state. The
+ * state also leaves the pending states, because its priority or its callback may be new.
+ */
 function startAfresh(txn: Txn, draft: Draft): void {
   leavePending(txn, draft);
   for (const seq of txn.demands.onState(draft.id)) {
@@ -69,7 +73,7 @@ export function deliveryOf(txn: Txn, draft: Draft): StateDelivery {
 }
 
 /** Gives a state that became pending to the oldest demand that takes it, else adds it to the pending states. */
-function place(txn: Txn, draft: Draft): void {
+function deliverOrQueue(txn: Txn, draft: Draft): void {
   const demand = txn.demands.match(draft.now, txn.has("ownWaitFirst"));
   if (demand) return grant(txn, demand.demand.seq, draft);
   const seq = txn.nextSeq();
@@ -109,7 +113,7 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
   const isOver = isEnded(now.status) || (isAbandonedHolder(now) && txn.has("expiredHolders"));
-  if (isOver && now.limit === undefined && !owes(txn, draft)) {
+  if (isOver && now.limit === undefined && !hasFailedCompensation(txn, draft)) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);
@@ -163,7 +167,10 @@ export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void
   txn.effects.push({ kind: "granted", demand, handOuts: deliveries });
 }
 
-/** Without hand-outs the state was deleted or changed by force: the PUT keeps its answer. */
+/**
+ * The final response of a request that waited. Without deliveries the state was deleted or forced, and a PUT keeps its
+ * response.
+ */
 function servedResponse(put: EngineResponse | undefined, deliveries: readonly StateDelivery[]): EngineResponse {
   if (put?.kind !== "put") return { kind: "handOuts", handOuts: deliveries };
   return deliveries.length === 0 ? put : { kind: "handOuts", handOuts: deliveries, put };

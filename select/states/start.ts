@@ -64,11 +64,14 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
   return { ok: true, draft, reports, created: true };
 }
 
-/** A state that has ended is in no queue and no index. So its record can go at once, which frees the ID within the entry. */
+/**
+ * Replaces a state that has ended. Such a state is in no queue and no index, so its record can be removed at once,
+ * which frees the ID within the entry.
+ */
 function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
   const debt = checkDebt(txn, old);
   if (debt) return debt;
-  // Those who still wait for the old result would otherwise get that of the new run.
+  // Receivers that still wait for the old result must be woken now, or they would get the result of the new run.
   if (txn.has("references")) releaseReceivers(txn, openChan(txn, resultChannel(old.id)));
   removeState(txn, old);
   sealState(txn, old);
@@ -79,13 +82,13 @@ function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
   return started;
 }
 
-/** The old state may have inherited the same channels. */
+/** The channels that a new state inherits from a failed one, including those that the failed one had inherited. */
 function inheritanceOf({ now }: Draft, prefix: string | undefined): Inheritance | undefined {
   if (prefix === undefined || now.status !== "failed" || now.life === undefined) return undefined;
   return now.inherits?.prefix === prefix ? now.inherits : { prefix, sinceLife: now.life };
 }
 
-/** A channel that nobody has made gets its buffer first, and belongs to the state. */
+/** Sends the value of a PUT. A channel that nobody has made gets its buffer first, and belongs to the state. */
 function deliver(txn: Txn, { id }: Draft, { chan, data, buffer }: SendSpec): Refusal | undefined {
   const { closed, explicit } = openChan(txn, chan);
   if (closed) return refuse("closed", `channel ${chan} is closed`, { Chan: chan });

@@ -20,7 +20,7 @@ import { done, refuse, type Handled } from "../outcome.js";
 export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
-  // Older clients restart a run by deleting it under its lock.
+  // Some clients restart a run by deleting it under its lock, so a delete with a lock also keeps a failed compensation.
   const refusal =
     checkVersion(draft.now.version, command.ifVersion) ??
     (command.force ? undefined : (checkLock(txn, draft, command.lock) ?? checkDebt(txn, draft)));
@@ -29,7 +29,7 @@ export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
   return done;
 }
 
-/** A paused state is not handed out. Its holder may still put it back, and its selects stay queued. */
+/** A paused state is not delivered. Its holder may still commit it, and its selects stay queued. */
 export function pauseState(txn: Txn, command: CommandOf<"pause">): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
@@ -55,7 +55,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
   return stateResponse(draft);
 }
 
-/** Deletes the state with its waiters, deadlines and data. Requests that wait for it get an answer. */
+/** Deletes the state with its waiters, deadlines and data. Requests that wait for it get a response. */
 export function removeState(txn: Txn, draft: Draft): void {
   const { now } = draft;
   withdrawSelects(txn, now.selects);

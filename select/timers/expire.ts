@@ -7,7 +7,7 @@
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { removeValues } from "../channels/chan.js";
 import { continueWaking, expireClosed } from "../channels/commands.js";
-import { owes } from "../states/debt.js";
+import { hasFailedCompensation } from "../states/debt.js";
 import { openState, touch, wake } from "../states/draft.js";
 import { expireLease } from "../leases/commands.js";
 import { removeEntries } from "../states/journal.js";
@@ -23,7 +23,7 @@ import type { Settings, StateId } from "../types.js";
 import type { Txn } from "../txn.js";
 import { done, type Handled } from "../outcome.js";
 
-/** In the given order. The leader sorts the keys, so the earliest deadline comes first. */
+/** Handles the deadlines in the given order. The leader sorts the keys, so the earliest deadline comes first. */
 export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {
   for (const key of keys) {
     if (!isDeadlineKey(key)) continue;
@@ -36,7 +36,9 @@ export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {
 /** With a short retention time, channels of states are still looked at once a day. */
 const ownedMsMax = 24 * 3_600_000;
 
-/** A removal that is due later was armed before the retention time became shorter. */
+/**
+ * The latest time at which such a removal can be due. A later one was armed before the retention time became shorter.
+ */
 export function latestMs({ kind }: Deadline, nowMs: number, { retentionMs }: Settings): number {
   if (kind === "retain") return wholeMs(nowMs + retentionMs);
   return kind === "owned" ? wholeMs(nowMs + Math.max(retentionMs, ownedMsMax)) : Infinity;
@@ -109,8 +111,8 @@ function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind
   const draft = openState(txn, id);
   if (!draft || draft.now.lock) return;
   if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;
-  if (!owes(txn, draft)) return removeState(txn, draft);
-  // Its removal was armed in an earlier cluster version.
+  if (!hasFailedCompensation(txn, draft)) return removeState(txn, draft);
+  // The run has a failed compensation, so it stays. Its removal was armed before the cluster had the feature `debts`.
   draft.now.retainKey = undefined;
   draft.quiet = true;
 }

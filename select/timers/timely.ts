@@ -4,7 +4,9 @@
 
 import type { Case, Choice, ChoiceSpec } from "../types.js";
 
-/** A select that waits gets its events in the order of the log, so it needs no more than the random choice. */
+/**
+ * Stores `timely` as `random`. A select that waits gets its events in the order of the log, so it needs nothing more.
+ */
 export function storedChoice(choice: ChoiceSpec): Choice {
   return choice === "timely" ? "random" : choice;
 }

@@ -20,27 +20,32 @@ export type Deadline =
   | { readonly kind: "lease"; readonly state: StateId; readonly token: string }
   | { readonly kind: "delay"; readonly state: StateId }
   | { readonly kind: "retain"; readonly state: StateId; readonly removal?: Removal }
-  /** Due at once: the channel was closed or got a buffer, and many still have to be woken. From cluster version 2 on. */
+  /**
+   * The channel was closed or got a buffer, and has more waiters to wake. It is due at once. From cluster version 2 on.
+   */
   | { readonly kind: "wake"; readonly chan: ChanId }
   | { readonly kind: "request"; readonly key: string }
-  /** Time to look whether an owner of the channel is still there. From cluster version 2 on. */
+  /** The channel checks whether one of its owners still exists. From cluster version 2 on. */
   | { readonly kind: "owned"; readonly chan: ChanId; readonly afterMs: number }
   /** The channel was closed for a time, which is over. From cluster version 4 on. */
   | { readonly kind: "closed"; readonly chan: ChanId }
-  /** Due at once: values of a deleted channel that are left. From cluster version 2 on. */
+  /** A deleted channel has more values to remove. It is due at once. From cluster version 2 on. */
   | { readonly kind: "values"; readonly chan: ChanId; readonly first: number; readonly count: number }
-  /** Due at once: entries that a journal no longer has. From cluster version 2 on. */
+  /** A journal has more dropped entries to remove. It is due at once. From cluster version 2 on. */
   | { readonly kind: "journal"; readonly owner: Owner; readonly from: number; readonly to: number }
-  /** A take may pass, or the pool may count nothing any more. From cluster version 3 on. */
+  /** A take may be able to pass, or the pool may have nothing left to count. From cluster version 3 on. */
   | { readonly kind: "pool"; readonly pool: string }
   /** The state spends the places with this name. From cluster version 3 on. */
   | { readonly kind: "spend"; readonly holder: StateId; readonly as: string }
-  /** Due at once: the limit has a new value, and its pools behind `after` do not know that yet. From cluster version 3 on. */
+  /**
+   * The limit has a new value, and its pools behind `after` must still be served. It is due at once. From cluster
+   * version 3 on.
+   */
   | { readonly kind: "limit"; readonly limit: StateId; readonly after: string };
 
 /** What the removal of a packed state needs to know, so that it need not read the state. Each packing writes it again. */
 export interface Removal extends Pick<State, "status" | "createdAtMs" | "updatedAtMs" | "labels"> {
-  /** Its channels, which all go with it, and how many of them have a time of closing. */
+  /** The state's channels, which are all removed with it, and how many of them have a time of closing. */
   readonly listed: readonly string[];
   readonly closed: number;
   readonly journal?: { readonly life: number; readonly length: number };
@@ -96,7 +101,7 @@ export function arm(txn: TimerTxn, dueMs: number, deadline: Deadline, seq?: numb
   return key;
 }
 
-/** Every finished run leaves such deadlines behind. */
+/** Every finished run leaves such deadlines behind, so they get a range of keys of their own. */
 function isNumerous({ kind }: Deadline): boolean {
   return kind === "retain" || kind === "request" || kind === "owned";
 }

@@ -65,15 +65,15 @@ describe("a callback that fails is tried", () => {
     ["for callbackRetryMs", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, {}, 25],
     ["attemptsMax times, if that is all that is set", newestVersion, { attemptsMax: 3, callbackRetryMs: null }, {}, 3],
     [
-      "as long as the process says",
+      "as long as the state says",
       newestVersion,
       { callbackRetryMs: null },
       { retryMs: 5 * 3_600_000, attemptsMax: 0 },
       6,
     ],
-    ["once, if the process says so", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, { retryMs: 0 }, 1],
-    ["as often as the process says", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 4 }, 4],
-    ["for ever, if the process says so", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 0 }, 100],
+    ["once, if the state says so", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, { retryMs: 0 }, 1],
+    ["as often as the state says", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 4 }, 4],
+    ["for ever, if the state says so", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 0 }, 100],
   ])("%s", (_, version, more, own, calls) => {
     const engine = open(version, more, own);
     let made = 0;
@@ -94,7 +94,7 @@ describe("a callback that fails is tried", () => {
   });
 });
 
-test("a state that its receiver accepts and does not put back says so, and is called less and less often", () => {
+test("a state that its receiver accepts and does not commit says so, and is called less and less often", () => {
   const engine = open(newestVersion, { callbackRetryMs: dayMs });
   const pauses: number[] = [];
   for (let n = 0; n < 3; n++) {
@@ -123,7 +123,7 @@ describe("the callback of a paused state", () => {
 
   test("can be corrected without a lock; the state stays paused", () => {
     const engine = paused();
-    expect(engine.answer(patch())).toMatchObject({ kind: "put", status: "paused" });
+    expect(engine.respond(patch())).toMatchObject({ kind: "put", status: "paused" });
     expect(stateOf(engine)).toMatchObject({ callback: other, lastError: "answered 500", attempt: 1 });
     expect(engine.refusal(patch({ data: Uint8Array.of(0x31) })).code).toBe("lock_error");
     expect(engine.refusal(patch({ ifVersion: 1 })).code).toBe("version_mismatch");
@@ -131,12 +131,12 @@ describe("the callback of a paused state", () => {
 
   test("can be corrected when the state is resumed", () => {
     const engine = paused();
-    engine.answer({ kind: "resume", id: "a", callback: other });
+    engine.respond({ kind: "resume", id: "a", callback: other });
     expect(stateOf(engine)).toMatchObject({ callback: other, status: "pending" });
-    engine.answer({ kind: "resume", id: "a", callback: other });
+    engine.respond({ kind: "resume", id: "a", callback: other });
     expect(engine.refusal({ kind: "resume", id: "a", callback }).code).toBe("busy");
     engine.run({ kind: "pause", id: "a", reason: "requested" });
-    engine.answer({ kind: "resume", id: "a", callback: null });
+    engine.respond({ kind: "resume", id: "a", callback: null });
     expect(stateOf(engine).callback).toBeUndefined();
     expect(engine.hand()).not.toBe("");
   });
@@ -144,7 +144,7 @@ describe("the callback of a paused state", () => {
   test("only from cluster version 2 on", () => {
     expect(paused(1).refusal(patch()).code).toBe("lock_error");
     const engine = paused(1);
-    engine.answer({ kind: "resume", id: "a", callback: other });
+    engine.respond({ kind: "resume", id: "a", callback: other });
     expect(stateOf(engine)).toMatchObject({ callback, status: "pending" });
   });
 });
@@ -155,10 +155,10 @@ describe("a node that commits the response of a callback", () => {
 
   test("takes the state again in the same entry, if it is pending", () => {
     const engine = open(newestVersion);
-    const response = engine.answer(commit(deliver(engine)));
+    const response = engine.respond(commit(deliver(engine)));
     const { lock } = stateOf(engine);
     expect(response).toMatchObject({ kind: "handOuts", handOuts: [{ state: { lock, attempt: 1 } }] });
-    expect(engine.answer(commit(lock?.token ?? "", [recv("c", "3")]))).toMatchObject({
+    expect(engine.respond(commit(lock?.token ?? "", [recv("c", "3")]))).toMatchObject({
       kind: "put",
       status: "waiting",
     });
@@ -167,6 +167,6 @@ describe("a node that commits the response of a callback", () => {
 
   test("not in cluster version 1", () => {
     const engine = open(1);
-    expect(engine.answer(commit(deliver(engine)))).toMatchObject({ kind: "put", status: "pending" });
+    expect(engine.respond(commit(deliver(engine)))).toMatchObject({ kind: "put", status: "pending" });
   });
 });

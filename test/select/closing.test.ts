@@ -41,8 +41,8 @@ test.each([
   ["senders", (n: number) => sender(`${n}`)],
 ])("many %s get the same results, in pieces", (_, select) => {
   const [before, after] = [open(1), open(newestVersion)];
-  for (const engine of [before, after]) for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [select(n)]));
-  before.answer(close);
+  for (const engine of [before, after]) for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [select(n)]));
+  before.respond(close);
   expect([resolved(before), before.census()["t"]]).toEqual([many, undefined]);
 
   const { effects } = after.run(close);
@@ -59,10 +59,10 @@ test("a restart first gives the old result to all who still wait for it", () => 
   const engine = open(newestVersion);
   const chan = "job/result";
   const value = Buffer.from("1");
-  for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv(chan)]));
-  engine.answer(put("job", [], { own: [chan], close: [{ chan, value }] }));
+  for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [recv(chan)]));
+  engine.respond(put("job", [], { own: [chan], close: [{ chan, value }] }));
   expect(resolved(engine)).toBe(releasedMax);
-  engine.answer(put("job", [recv("c")], { own: [chan], reopen: [chan], ifEnded: "replace" }));
+  engine.respond(put("job", [recv("c")], { own: [chan], reopen: [chan], ifEnded: "replace" }));
   expect(seen(engine).filter(({ data }) => data !== undefined)).toHaveLength(many);
   expect(expire(engine)).toEqual([{ kind: "waking", chan, over: true }]);
 });
@@ -73,8 +73,8 @@ test("a select with many cases counts as many", () => {
     { length: releasedMax / 2 },
     (_, n) => ({ op: "recv", chan: n === 0 ? "c" : `${n}` }) as const,
   );
-  for (let n = 0; n < 5; n++) engine.answer(put(`s${n}`, [{ ...recv("c"), cases }]));
-  engine.answer(close);
+  for (let n = 0; n < 5; n++) engine.respond(put(`s${n}`, [{ ...recv("c"), cases }]));
+  engine.respond(close);
   expect(resolved(engine)).toBe(2);
   expire(engine);
   expect(resolved(engine)).toBe(4);
@@ -83,30 +83,30 @@ test("a select with many cases counts as many", () => {
 
 test("a few are woken by the entry itself", () => {
   const engine = open(newestVersion);
-  for (let n = 0; n < releasedMax; n++) engine.answer(put(`s${n}`, [recv("c")]));
+  for (let n = 0; n < releasedMax; n++) engine.respond(put(`s${n}`, [recv("c")]));
   expect(engine.run(close).effects.some(({ kind }) => kind === "waking")).toBe(false);
   expect(resolved(engine)).toBe(releasedMax);
 });
 
 test("the response shows a channel where nobody waits", () => {
   const engine = open(newestVersion);
-  for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv("c")]));
-  expect(engine.answer(close)).toMatchObject({ chan: { recvq: { count: 0 }, sendq: { count: 0 }, closed: {} } });
+  for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [recv("c")]));
+  expect(engine.respond(close)).toMatchObject({ chan: { recvq: { count: 0 }, sendq: { count: 0 }, closed: {} } });
   expect((engine.view.get("c\0c") as Chan).recvq.count).toBe(many - releasedMax);
 });
 
 test("for all others the channel is closed at once", () => {
   const engine = open(newestVersion);
-  engine.answer({ kind: "make", chan: "c", buffer: 1 });
-  engine.answer(send());
-  for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [sender(`${n}`)]));
-  engine.answer(close);
+  engine.respond({ kind: "make", chan: "c", buffer: 1 });
+  engine.respond(send());
+  for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [sender(`${n}`)]));
+  engine.respond(close);
   expect(engine.refusal(close).code).toBe("closed");
   expect(engine.refusal({ kind: "drop", chan: "c" }).code).toBe("busy");
   // The value in the buffer is still received. Those of senders that wait are not.
-  engine.answer(put("first", [recv("c")]));
-  engine.answer(put("second", [recv("c")]));
-  engine.answer(put("third", [sender("late")]));
+  engine.respond(put("first", [recv("c")]));
+  engine.respond(put("second", [recv("c")]));
+  engine.respond(put("third", [sender("late")]));
   const resultOf = (id: string) => (engine.view.get(`s\0${id}`) as State).selects[0]?.result;
   expect(resultOf("first")).toMatchObject({ ok: true });
   expect(resultOf("second")).toMatchObject({ ok: false, closed: true });
@@ -118,8 +118,8 @@ test("for all others the channel is closed at once", () => {
 test("several channels closed by one entry share its limit", () => {
   const engine = open(newestVersion);
   for (const chan of ["a", "b", "c"])
-    for (let n = 0; n < 150; n++) engine.answer(put(`${chan}${n}`, [{ ...recv(chan) }]));
-  engine.answer(put("x", [now()], { close: ["a", "b", "c"].map((chan) => ({ chan })) }));
+    for (let n = 0; n < 150; n++) engine.respond(put(`${chan}${n}`, [{ ...recv(chan) }]));
+  engine.respond(put("x", [now()], { close: ["a", "b", "c"].map((chan) => ({ chan })) }));
   expect(resolved(engine)).toBe(releasedMax + 1);
   expire(engine);
   expect(resolved(engine)).toBe(2 * releasedMax + 1);
@@ -129,12 +129,12 @@ test("several channels closed by one entry share its limit", () => {
 
 test("many senders fill a new buffer in pieces, and nobody overtakes them", () => {
   const engine = open(newestVersion);
-  for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [sender(`${n}`)]));
-  engine.answer({ kind: "make", chan: "c", buffer: many, keepWaiters: true });
+  for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [sender(`${n}`)]));
+  engine.respond({ kind: "make", chan: "c", buffer: many, keepWaiters: true });
   expect(resolved(engine)).toBe(releasedMax);
-  engine.answer(put("late", [sender(`${many}`)]));
+  engine.respond(put("late", [sender(`${many}`)]));
   expect(engine.refusal(send()).code).toBe("not_ready");
-  engine.answer(put("first", [recv("c")]));
+  engine.respond(put("first", [recv("c")]));
   while (expire(engine).every((one) => one.kind === "waking" && !one.over));
   expect(resolved(engine)).toBe(many + 2);
   const values = engine.view.entries("v\0").map(([, value]) => String((value as { data: Uint8Array }).data));
@@ -143,14 +143,14 @@ test("many senders fill a new buffer in pieces, and nobody overtakes them", () =
 
 test("those who stop waiting meanwhile leave nothing behind", () => {
   const engine = open(newestVersion);
-  for (let n = 0; n < many; n++) engine.answer(put(`s${n}`, [recv("c")]));
-  engine.answer(close);
-  for (let n = 0; n < many; n++) engine.answer({ kind: "delete", id: `s${n}`, force: true });
-  engine.answer({ kind: "drop", chan: "c" });
-  engine.answer(put("new", [recv("c")]));
+  for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [recv("c")]));
+  engine.respond(close);
+  for (let n = 0; n < many; n++) engine.respond({ kind: "delete", id: `s${n}`, force: true });
+  engine.respond({ kind: "drop", chan: "c" });
+  engine.respond(put("new", [recv("c")]));
   expect(expire(engine)).toEqual([{ kind: "waking", chan: "c", over: true }]);
   expect(resolved(engine)).toBe(0);
-  expect(engine.answer({ ...poll(ref(1)), park: false })).toEqual({ kind: "handOuts", handOuts: [] });
+  expect(engine.respond({ ...poll(ref(1)), park: false })).toEqual({ kind: "handOuts", handOuts: [] });
 });
 
 test("the cluster version never falls", () => {

@@ -1,5 +1,5 @@
 /**
- * An engine that counts what it reads and writes, with short names for commands and answers.
+ * An engine that counts what it reads and writes, with short names for commands and responses.
  */
 import { newestVersion } from "../../protocol/frozen/features.js";
 import { compareDue, isDeadlineKey, keys } from "../../select/keys.js";
@@ -51,7 +51,7 @@ export class TestEngine {
     return this.machine.apply({ index: this.index, nowMs: this.nowMs, command });
   }
 
-  answer(command: Command): EngineResponse {
+  respond(command: Command): EngineResponse {
     const { outcome } = this.run(command);
     if (!outcome.ok) throw new Error(`refused: ${outcome.code} ${outcome.message}`);
     return outcome.answer;
@@ -69,9 +69,9 @@ export class TestEngine {
 
   /** Takes one state and gives its token. */
   hand(prefix = ""): string {
-    const response = this.answer({ ...poll(ref(900 + this.index), prefix), park: false });
+    const response = this.respond({ ...poll(ref(900 + this.index), prefix), park: false });
     const token = response.kind === "handOuts" ? response.handOuts[0]?.state.lock?.token : undefined;
-    if (token === undefined) throw new Error("nothing was handed out");
+    if (token === undefined) throw new Error("nothing was delivered");
     return token;
   }
 

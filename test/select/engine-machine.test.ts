@@ -59,7 +59,7 @@ describe("locks", () => {
     const old = engine.deadlines().map(([key]) => key);
     engine.nowMs += 4000;
     const details = new TextEncoder().encode('"half"');
-    expect(engine.answer({ kind: "lock", id: "a", lock, forMs: 5000, details })).toMatchObject({
+    expect(engine.respond({ kind: "lock", id: "a", lock, forMs: 5000, details })).toMatchObject({
       untilMs: engine.nowMs + 5000,
     });
     engine.nowMs += 2000;
@@ -79,7 +79,7 @@ test("the number of selects of a state is limited, including those that stay", (
   const lock = engine.hand();
   const patch = { kind: "patch", id: "a", lock, digest: "" } as const;
   expect(engine.refusal({ ...patch, add: [recv("d", "3"), recv("d", "4")] }).code).toBe("too_many");
-  expect(engine.answer({ ...patch, add: [recv("d", "3")] })).toMatchObject({ status: "waiting" });
+  expect(engine.respond({ ...patch, add: [recv("d", "3")] })).toMatchObject({ status: "waiting" });
 });
 
 test("an entry reads and writes the same number of records, whether 4 or 3,000 others wait", () => {

@@ -9,11 +9,11 @@ import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-f
 describe("plain requests", () => {
   test("a repetition waits together with the first one, and both are served", () => {
     const engine = new TestEngine();
-    expect(engine.answer(receive(ref(1), "r"))).toEqual({ kind: "parked" });
+    expect(engine.respond(receive(ref(1), "r"))).toEqual({ kind: "parked" });
     expect(engine.run(receive(ref(2), "r")).outcome).toEqual({ ok: true, answer: { kind: "parked" }, repeated: true });
     const [effect] = engine.effects(send());
     expect(effect).toMatchObject({ kind: "answered", holders: [ref(1), ref(2)] });
-    expect(engine.answer(receive(ref(3), "r"))).toMatchObject({ kind: "result", result: { ok: true, op: "recv" } });
+    expect(engine.respond(receive(ref(3), "r"))).toMatchObject({ kind: "result", result: { ok: true, op: "recv" } });
     expect(engine.census()).toEqual({ r: 1, t: 1 });
   });
 
@@ -35,7 +35,7 @@ describe("plain requests", () => {
       { kind: "withdrawn", holders: [ref(1)] },
     ]);
     expect(engine.census()).toEqual({});
-    expect(engine.answer(receive(ref(3), "r"))).toEqual({ kind: "parked" });
+    expect(engine.respond(receive(ref(3), "r"))).toEqual({ kind: "parked" });
   });
 
   test("if an entry comes twice, the second one replaces the first", () => {
@@ -134,16 +134,16 @@ describe("demands", () => {
   test("PUT ?wait is served when its state is deleted", () => {
     const engine = new TestEngine();
     const wait = { ref: ref(1), leaseMs: 1000 };
-    expect(engine.answer(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "parked" });
+    expect(engine.respond(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "parked" });
     expect(engine.effects({ kind: "delete", id: "a", force: true })).toMatchObject([{ kind: "granted", handOuts: [] }]);
-    expect(engine.answer(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "put", version: 1 });
+    expect(engine.respond(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "put", version: 1 });
     expect(engine.census()).toEqual({ r: 1, t: 1 });
   });
 
   test("PUT ?wait does not wait for a state that is done", () => {
     const engine = new TestEngine();
     const wait = { ref: ref(1), leaseMs: 1000 };
-    expect(engine.answer(put("a", [], { wait }))).toMatchObject({ kind: "put", status: "done" });
+    expect(engine.respond(put("a", [], { wait }))).toMatchObject({ kind: "put", status: "done" });
     expect(engine.machine.demandCount).toBe(0);
   });
 
@@ -151,7 +151,7 @@ describe("demands", () => {
     const engine = new TestEngine();
     engine.run(poll(ref(1)));
     const wait = { ref: ref(2), leaseMs: 1000 };
-    const response = engine.answer(put("a", [now()], { wait, requestId: "r" }));
+    const response = engine.respond(put("a", [now()], { wait, requestId: "r" }));
     expect(response).toMatchObject({ kind: "handOuts", put: { version: 1, status: "running" } });
     expect(engine.run(put("a", [], { requestId: "r" })).outcome).toEqual({
       ok: true,
@@ -165,7 +165,7 @@ describe("demands", () => {
     engine.run(put("a", [now()]));
     const lock = engine.hand();
     const back = put("a", [recv("c")], { lock });
-    const first = engine.answer(back);
+    const first = engine.respond(back);
     const repeat = engine.run({ ...back, wait: { ref: ref(5), leaseMs: 1000 } });
     expect(repeat.outcome).toEqual({ ok: true, answer: { kind: "parked", put: first }, repeated: true });
     expect(engine.effects(send())).toMatchObject([{ kind: "granted", demand: { holders: [ref(5)] } }]);

@@ -29,41 +29,41 @@ function handed(engine: TestEngine): { readonly token: string; readonly data: Ra
 describe("data", () => {
   test.each(names.flatMap((from) => names.map((to) => [from, to] as const)))("%s, then %s", (from, to) => {
     const engine = new TestEngine();
-    engine.answer(put("a", [now()], bodyOf(from)));
+    engine.respond(put("a", [now()], bodyOf(from)));
     expectAt(engine, from);
     const { token, data } = handed(engine);
     expect(data).toBe(sizes[from]);
-    engine.answer(put("a", [now("2")], { lock: token, ...bodyOf(to) }));
+    engine.respond(put("a", [now("2")], { lock: token, ...bodyOf(to) }));
     expectAt(engine, to);
-    engine.answer({ kind: "delete", id: "a", force: true });
+    engine.respond({ kind: "delete", id: "a", force: true });
     expect(engine.census()).toEqual({});
   });
 
   test.each(names)("%s: a PATCH without data leaves it where it is", (size) => {
     const engine = new TestEngine();
-    engine.answer(put("a", [now()], bodyOf(size)));
+    engine.respond(put("a", [now()], bodyOf(size)));
     const lock = engine.hand();
-    engine.answer({ kind: "patch", id: "a", digest: "", lock, add: [now("2")] });
+    engine.respond({ kind: "patch", id: "a", digest: "", lock, add: [now("2")] });
     expectAt(engine, size);
   });
 
   test.each(names)("older stores have a record for small data, too; then %s", (to) => {
     const engine = new TestEngine();
-    engine.answer(put("a", [now()]));
+    engine.respond(put("a", [now()]));
     engine.view.put(keys.state("a"), { ...(engine.view.get(keys.state("a")) as State), data: undefined });
     engine.view.put(keys.data("a"), sizes.small);
     const { token, data } = handed(engine);
     expect(data).toBe(sizes.small);
-    engine.answer(put("a", [now("2")], { lock: token, ...bodyOf(to) }));
+    engine.respond(put("a", [now("2")], { lock: token, ...bodyOf(to) }));
     expectAt(engine, to);
   });
 
   test("small data needs no further record", () => {
     const engine = new TestEngine();
     const before = engine.view.writes;
-    engine.answer(put("a", [now()]));
+    engine.respond(put("a", [now()]));
     const without = engine.view.writes - before;
-    engine.answer(put("b", [now()], bodyOf("small")));
+    engine.respond(put("b", [now()], bodyOf("small")));
     expect(engine.view.writes - before - without).toBe(without);
   });
 });

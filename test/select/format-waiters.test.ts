@@ -15,7 +15,7 @@ const one = (side: Side): CaseSpec =>
 const select = (...cases: CaseSpec[]) => ({ id: "1", digest: "1", choice: "random" as const, cases });
 
 function wait(engine: TestEngine, side: Side, ...ids: string[]): void {
-  for (const id of ids) engine.answer(put(id, [select(one(side))]));
+  for (const id of ids) engine.respond(put(id, [select(one(side))]));
 }
 
 /** The states in the queue, and how many records their waiters have. */
@@ -26,7 +26,7 @@ function queue({ view }: TestEngine, side: Side): { readonly ids: readonly strin
   return { ids: waiters.map(({ state }) => state), records: view.entries("w\0").length };
 }
 
-const drop = (engine: TestEngine, id: string) => engine.answer({ kind: "delete", id, force: true });
+const drop = (engine: TestEngine, id: string) => engine.respond({ kind: "delete", id, force: true });
 
 describe.each(sides)("%s", (side) => {
   const other = side === "recv" ? "send" : "recv";
@@ -66,7 +66,7 @@ describe.each(sides)("%s", (side) => {
   test("a close resolves a single waiter", () => {
     const engine = new TestEngine();
     wait(engine, side, "a");
-    engine.answer({ kind: "close", chan: "c" });
+    engine.respond({ kind: "close", chan: "c" });
     expect(queue(engine, side)).toEqual({ ids: [], records: 0 });
     expect(engine.census()).toMatchObject({ s: 1, c: 1, p: 1 });
   });
@@ -93,7 +93,7 @@ describe.each(sides)("%s", (side) => {
 
 test("two cases of one select in one queue have records, and leave together", () => {
   const engine = new TestEngine();
-  engine.answer(put("a", [select(one("recv"), one("recv"))]));
+  engine.respond(put("a", [select(one("recv"), one("recv"))]));
   expect(engine.view.entries("w\0")).toHaveLength(2);
   wait(engine, "send", "x");
   expect(engine.census()).toMatchObject({ s: 2, p: 2 });

@@ -26,23 +26,23 @@ function textOf(engine: TestEngine): string {
 
 function expire(engine: TestEngine): void {
   const due = engine.view.entries("t\0").filter(([, one]) => (one as { kind: string }).kind === "journal");
-  engine.answer({ kind: "expire", keys: due.map(([key]) => key) });
+  engine.respond({ kind: "expire", keys: due.map(([key]) => key) });
 }
 
 test("many entries go in several entries of the log, and those that come meanwhile stay", () => {
   const engine = open();
   const many = 3 * removedMax + 10;
-  engine.answer(put("a", [now()], { journal: { add: entries(many) } }));
+  engine.respond(put("a", [now()], { journal: { add: entries(many) } }));
   const lock = engine.hand();
   const patch = { kind: "patch", id: "a", lock, hold: true } as const;
-  engine.answer({ ...patch, digest: "1", journal: { keep: 1, add: entries(1, "new") } });
+  engine.respond({ ...patch, digest: "1", journal: { keep: 1, add: entries(1, "new") } });
   expect(engine.census()["j"]).toBe(many - removedMax);
-  engine.answer({ ...patch, digest: "2", journal: { add: entries(removedMax + 1, "new") } });
+  engine.respond({ ...patch, digest: "2", journal: { add: entries(removedMax + 1, "new") } });
   const expected = ['"old"', ...entries(removedMax + 2, "new").map(() => '"new"')].join();
   while (engine.census()["j"] !== removedMax + 3) expire(engine);
   expect(textOf(engine)).toBe(expected);
-  engine.answer({ kind: "delete", id: "a", force: true });
-  engine.answer(put("a", [], { journal: { add: entries(2, "next") } }));
+  engine.respond({ kind: "delete", id: "a", force: true });
+  engine.respond(put("a", [], { journal: { add: entries(2, "next") } }));
   expire(engine);
   expect(engine.census()["j"]).toBe(2);
   expect(textOf(engine)).toBe('"next","next"');
@@ -56,7 +56,7 @@ test("a journal has a limit", () => {
 
 test("in cluster version 1 there are none", () => {
   const engine = open(1);
-  engine.answer(put("a", [], { journal: { add: entries(1) } }));
+  engine.respond(put("a", [], { journal: { add: entries(1) } }));
   expect(engine.view.get(keys.state("a"))).not.toHaveProperty("life");
   expect(engine.census()["j"]).toBeUndefined();
 });

@@ -6,7 +6,7 @@
  *
  * Durations are `250ms 5s 2m 1h 1d`; points in time are durations since the first entry, `+5s`. Select IDs default to
  * the position in the command, counted from 1. `keep` sends a parked select again as it was written, `echo` as it is
- * answered (times absolute), `carry` with its `Result` still on it.
+ * returned (times absolute), `carry` with its `Result` still on it.
  */
 import { ruleId } from "../../protocol/frozen/limits.js";
 import { respell } from "../../tools/sim/model/spelling.js";

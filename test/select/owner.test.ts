@@ -20,29 +20,29 @@ function open(version = newestVersion, retentionMs = settings.retentionMs): Test
 /** One entry with the deadlines of this kind. */
 function expire(engine: TestEngine, kind: Deadline["kind"]): void {
   const due = engine.deadlines().filter(([, one]) => (one as Deadline).kind === kind);
-  engine.answer({ kind: "expire", keys: due.map(([key]) => key) });
+  engine.respond({ kind: "expire", keys: due.map(([key]) => key) });
 }
 
 test("many values go in several entries, and those of a new channel with the name stay", () => {
   const engine = open();
   const many = 2 * removedMax + 10;
-  engine.answer(put("a", [recv("other")], { make: [{ chan: "c", buffer: many }], own: ["c"] }));
-  for (let n = 0; n < many; n++) engine.answer(send());
-  engine.answer({ kind: "delete", id: "a", force: true });
-  engine.answer({ kind: "make", chan: "c", buffer: 1 });
-  engine.answer(send());
+  engine.respond(put("a", [recv("other")], { make: [{ chan: "c", buffer: many }], own: ["c"] }));
+  for (let n = 0; n < many; n++) engine.respond(send());
+  engine.respond({ kind: "delete", id: "a", force: true });
+  engine.respond({ kind: "make", chan: "c", buffer: 1 });
+  engine.respond(send());
   expect(engine.census()["v"]).toBe(many - removedMax + 1);
   expire(engine, "values");
   expire(engine, "values");
   expect(engine.census()).toMatchObject({ v: 1, c: 1 });
   expect(engine.view.get("m")).toMatchObject({ values: { sent: many + 1, buffered: 1, dropped: many } });
-  engine.answer(put("b", [recv("c")]));
+  engine.respond(put("b", [recv("c")]));
   expect(engine.census()["v"]).toBeUndefined();
 });
 
 test.each([0, 60_000])("with a retention of %d ms, channels of living states are not looked at all the time", (ms) => {
   const engine = open(newestVersion, ms);
-  engine.answer(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
+  engine.respond(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
   let looks = 0;
   for (const endMs = engine.nowMs + 10 * dayMs; engine.nowMs < endMs; looks++) {
     const [key = ""] = engine.deadlines()[0] ?? [];
@@ -51,7 +51,7 @@ test.each([0, 60_000])("with a retention of %d ms, channels of living states are
   }
   expect(looks).toBeLessThan(30);
   expect(engine.census()).toMatchObject({ c: 2, t: 1 });
-  engine.answer({ kind: "delete", id: "a", force: true });
+  engine.respond({ kind: "delete", id: "a", force: true });
   engine.nowMs += dayMs;
   expire(engine, "owned");
   expect(engine.census()).toEqual({});
@@ -59,7 +59,7 @@ test.each([0, 60_000])("with a retention of %d ms, channels of living states are
 
 test("the channels that a new state owns under its ID need no deadlines, and go in the entry that removes it", () => {
   const engine = open(3);
-  engine.answer(put("a", [], { close: [{ chan: "a/result" }], own: ["a/result", "a/cancel"] }));
+  engine.respond(put("a", [], { close: [{ chan: "a/result" }], own: ["a/result", "a/cancel"] }));
   expect(engine.census()).toEqual({ s: 1, c: 2, t: 1 });
   engine.nowMs += settings.retentionMs;
   expire(engine, "retain");
@@ -68,11 +68,11 @@ test("the channels that a new state owns under its ID need no deadlines, and go 
 
 test("a listed channel that has another owner gets its deadline when the state is removed", () => {
   const engine = open(3);
-  engine.answer(put("a", [recv("other")], { close: [{ chan: "a/result" }], own: ["a/result"] }));
-  engine.answer(put("b", [recv("another")], { own: ["a/result"] }));
-  engine.answer({ kind: "delete", id: "a", force: true });
+  engine.respond(put("a", [recv("other")], { close: [{ chan: "a/result" }], own: ["a/result"] }));
+  engine.respond(put("b", [recv("another")], { own: ["a/result"] }));
+  engine.respond({ kind: "delete", id: "a", force: true });
   expect(engine.census()).toEqual({ s: 1, c: 2, t: 1 });
-  engine.answer({ kind: "delete", id: "b", force: true });
+  engine.respond({ kind: "delete", id: "b", force: true });
   engine.nowMs += settings.retentionMs;
   expire(engine, "owned");
   expect(engine.census()).toEqual({});
@@ -80,22 +80,22 @@ test("a listed channel that has another owner gets its deadline when the state i
 
 test("a state lists at most four channels", () => {
   const engine = open(3);
-  engine.answer(put("a", [recv("other")], { own: ["a/1", "a/2", "a/3", "a/4", "a/5", "a/6"] }));
+  engine.respond(put("a", [recv("other")], { own: ["a/1", "a/2", "a/3", "a/4", "a/5", "a/6"] }));
   expect(engine.census()).toEqual({ s: 1, c: 7, t: 2 });
 });
 
 test("a channel has at most 100 owners; those that are gone do not count", () => {
   const engine = open();
   const own = (n: number) => put(`s${n}`, [recv("other")], { own: ["c"] });
-  for (let n = 0; n < 100; n++) engine.answer(own(n));
+  for (let n = 0; n < 100; n++) engine.respond(own(n));
   expect(engine.refusal(own(100)).code).toBe("too_many");
-  engine.answer({ kind: "delete", id: "s0", force: true });
-  engine.answer(own(100));
+  engine.respond({ kind: "delete", id: "s0", force: true });
+  engine.respond(own(100));
 });
 
 test("the first owner that has ended makes room for a further one", () => {
   const engine = open(3);
-  for (let n = 0; n < 150; n++) engine.answer(put(`s${n}`, n === 0 ? [recv("other")] : [], { own: ["c"] }));
+  for (let n = 0; n < 150; n++) engine.respond(put(`s${n}`, n === 0 ? [recv("other")] : [], { own: ["c"] }));
   const owners = (engine.view.get(keys.chan("c")) as Chan).owners?.map(({ state }) => state);
   expect(owners).toEqual(["s0", ...Array.from({ length: 99 }, (_, n) => `s${n + 51}`)]);
 });
@@ -104,7 +104,7 @@ test("W54 a shorter retention time counts for states that have ended, and for th
   const engine = open(newestVersion, 10 * dayMs);
   const shorten = (settingsNow: object) =>
     engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...settingsNow } });
-  engine.answer(put("a", [], { close: [{ chan: "c" }], own: ["c"] }));
+  engine.respond(put("a", [], { close: [{ chan: "c" }], own: ["c"] }));
   expire(engine, "retain");
   expire(engine, "owned");
   const [early] = engine.deadlines();
@@ -122,7 +122,7 @@ test("W54 a shorter retention time counts for states that have ended, and for th
 
 test("in cluster version 1 channels stay", () => {
   const engine = open(1);
-  engine.answer(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
-  engine.answer({ kind: "delete", id: "a", force: true });
+  engine.respond(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
+  engine.respond({ kind: "delete", id: "a", force: true });
   expect(engine.census()).toEqual({ c: 1 });
 });

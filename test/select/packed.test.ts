@@ -35,7 +35,7 @@ function expireAll(engine: TestEngine, afterMs: number) {
 
 test("the stored form of a finished run and of its deadline, which cannot change", () => {
   const engine = new TestEngine();
-  engine.answer(finished("a", { labels: ["x=1"] }));
+  engine.respond(finished("a", { labels: ["x=1"] }));
   const times = { createdAtMs: 1_000_000, updatedAtMs: 1_000_000 };
   const retainKey = "e\u00000000000001060000\u00000000000000000002";
   const listed = ["/cancel", "/result"];
@@ -61,7 +61,7 @@ test.each([
 ])("the records of a finished run with %s", (_, length, census) => {
   const engine = new TestEngine();
   const data = rawOf("x".repeat(length));
-  engine.answer(finished("a", { data }));
+  engine.respond(finished("a", { data }));
   expect(engine.census()).toEqual(census);
   expect(readState(readable(engine), "a")?.data).toEqual(data);
   expect(readState(readable(engine), "a")?.state.packed).toBeUndefined();
@@ -71,14 +71,14 @@ test.each([
 
 test("an inbox and the pages of the history are packed too, but not an inbox that has a value", () => {
   const [packed, separate] = [new TestEngine(), new TestEngine(before)].map((engine) => {
-    engine.answer(put("a", [recv("never")]));
-    for (const chan of ["a/~in/empty", "a/~in/full"]) engine.answer({ kind: "make", chan, buffer: 1, owner: "a" });
-    engine.answer({ kind: "select", route: "send", cases: [{ op: "send", chan: "a/~in/full" }], choice: "random" });
+    engine.respond(put("a", [recv("never")]));
+    for (const chan of ["a/~in/empty", "a/~in/full"]) engine.respond({ kind: "make", chan, buffer: 1, owner: "a" });
+    engine.respond({ kind: "select", route: "send", cases: [{ op: "send", chan: "a/~in/full" }], choice: "random" });
     for (let n = 0; n < 10; n++) {
-      engine.answer({ kind: "pause", id: "a", reason: `${n}` });
-      engine.answer({ kind: "resume", id: "a" });
+      engine.respond({ kind: "pause", id: "a", reason: `${n}` });
+      engine.respond({ kind: "resume", id: "a" });
     }
-    engine.answer({ kind: "patch", id: "a", digest: "end", force: true, cancel: ["1"] });
+    engine.respond({ kind: "patch", id: "a", digest: "end", force: true, cancel: ["1"] });
     return engine;
   }) as [TestEngine, TestEngine];
   expect(packed.census()).toEqual({ s: 1, t: 1, c: 1, v: 1 });
@@ -93,8 +93,8 @@ test("an inbox and the pages of the history are packed too, but not an inbox tha
 test("a repeated start gets its first response for the same time, even if its run was deleted", () => {
   for (const isDeleted of [false, true]) {
     const engine = new TestEngine();
-    const first = engine.answer(finished("a"));
-    if (isDeleted) engine.answer({ kind: "delete", id: "a", force: true });
+    const first = engine.respond(finished("a"));
+    if (isDeleted) engine.respond({ kind: "delete", id: "a", force: true });
     expireAll(engine, settings.requestMemoryMs - 1);
     expect(engine.run(finished("a")).outcome).toEqual({ ok: true, answer: first, repeated: true });
     expireAll(engine, 1);
@@ -104,7 +104,7 @@ test("a repeated start gets its first response for the same time, even if its ru
 
 test("a removal from the deadline alone has the effects of any other", () => {
   const [unread, read] = [new TestEngine(), new TestEngine(before)].map((engine) => {
-    engine.answer(finished("a", { labels: ["x=1"], journal: { add: [rawOf(1), rawOf(2)] } }));
+    engine.respond(finished("a", { labels: ["x=1"], journal: { add: [rawOf(1), rawOf(2)] } }));
     const { effects } = expireAll(engine, settings.retentionMs);
     const { counts, closed } = engine.view.get(keys.meta) as Record<string, unknown>;
     return { effects, counts, closed, census: engine.census() };
@@ -116,9 +116,9 @@ test("a removal from the deadline alone has the effects of any other", () => {
 test("the result of a child goes with its parent, and not a retention time later", () => {
   const engine = new TestEngine();
   const spawn = [{ id: "child", own: ["child/result"], selects: [] }];
-  engine.answer(put("parent", [recv("never")], { spawn }));
+  engine.respond(put("parent", [recv("never")], { spawn }));
   engine.nowMs += 5000;
-  engine.answer({ kind: "patch", id: "parent", digest: "end", force: true, cancel: ["1"] });
+  engine.respond({ kind: "patch", id: "parent", digest: "end", force: true, cancel: ["1"] });
   expireAll(engine, settings.retentionMs - 5000);
   expect(engine.census()).toEqual({ s: 1, c: 1, t: 2 });
   expireAll(engine, 6000);

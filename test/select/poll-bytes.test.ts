@@ -15,10 +15,10 @@ test.each([
   [newestVersion, [3, 3, 3, 1]],
 ])("in cluster version %i, polls for ten states get %j", (version, taken) => {
   const engine = new TestEngine(version);
-  for (let n = 0; n < 10; n++) engine.answer(put(`s${n}`, [now()], { data }));
+  for (let n = 0; n < 10; n++) engine.respond(put(`s${n}`, [now()], { data }));
   const counts: number[] = [];
   for (let n = 1; n <= taken.length; n++) {
-    const response = engine.answer({ ...poll(ref(n)), max: 100, park: false });
+    const response = engine.respond({ ...poll(ref(n)), max: 100, park: false });
     counts.push(response.kind === "handOuts" ? response.handOuts.length : 0);
   }
   expect(counts).toEqual(taken);

@@ -191,7 +191,7 @@ export function printOutcome(
   return outcome.repeated ? ["repeated", ...lines] : lines;
 }
 
-/** Deliveries and answers first, then every state and channel that changed, once, as it is now. */
+/** Deliveries and responses first, then every state and channel that changed, once, as it is now. */
 export function printEffects(
   effects: readonly Effect[],
   look: (id: string) => State | undefined,

@@ -175,7 +175,7 @@ class Run {
     demand(canon(left) === canon([keys.meta]), `residue: ${canon(left)}`);
   }
 
-  /** Deletes everything that a client can delete. The rest goes within a day: remembered answers, and channels of states. */
+  /** Deletes everything that a client can delete. The rest goes within a day: remembered responses, and channels of states. */
   #clear(): void {
     const { world } = this.model;
     const holders = [...world.states.values()].flatMap((state) => state.anonymous?.holders ?? []);

@@ -4,6 +4,7 @@
  * A pool lets nothing pass while its gate exists, and the gate goes last. Each step removes what it has converted, so a new
  * leader can begin again. The design: docs/decisions/045-converting-gates.md.
  */
+import { has } from "../../../protocol/frozen/features.js";
 import {
   gateReplyChannel,
   gateChannel,
@@ -29,12 +30,13 @@ import { register, withdrawSelect } from "../../select.js";
 import { removeState } from "../../states/state.js";
 import { arm, wholeMs } from "../../timers/timer.js";
 import type { Txn } from "../../txn.js";
-import type { Case, ChanId, Result, Select, SelectSpec, StateId } from "../../types.js";
+import type { Case, ChanId, Meta, Result, Select, SelectSpec, StateId } from "../../types.js";
+import { versionOf } from "../../version.js";
 import { boundIn, fieldsOf, isCount, isName, limitIn, listOf, parse, poolOf, roleOf, ticketIn } from "./stored.js";
 import type { Fields, PoolName } from "./stored.js";
 import { evictionOf, gateAt, spentAfter, takeOf, withTake } from "./translation.js";
 
-/** Waiting runs that one entry converts. */
+/** One entry converts at most this many waiting runs, so that it stays short. */
 const sendersMax = 100;
 
 /** A gate, and the pool that takes its place. */
@@ -44,7 +46,10 @@ interface Site {
   readonly pool: PoolDraft;
 }
 
-/** Only the conversion changes gates and permits. A worker that has one of them learns that it has lost it. */
+/**
+ * Refuses changes of gates and permits while the conversion runs. A worker that holds one learns that it has lost the
+ * lease.
+ */
 export function checkFrozen(txn: Txn, command: Command): Refusal | undefined {
   if (command.kind !== "put" && command.kind !== "patch" && command.kind !== "delete") return undefined;
   if ((roleOf(command.id) ?? "rule") === "rule") return undefined;
@@ -76,7 +81,10 @@ function convertRule(txn: Txn, draft: Draft): void {
   touch(draft, "state.changed");
 }
 
-/** A send without a ticket tells a priority. It is received, as by the gate. */
+/**
+ * Turns the sends that wait at a gate's queue into takes. A send without a ticket only tells a priority, so it is
+ * received and dropped, as the gate would do.
+ */
 function convertQueue(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   for (; chan.sendq.head !== undefined && txn.released < sendersMax; txn.released++) {
@@ -96,7 +104,10 @@ function replaceSelect(txn: Txn, run: Draft, old: Select, spec: SelectSpec): voi
   touch(run, "state.changed");
 }
 
-/** A permit watches its run, or has a notice for its gate. A notice that has arrived counts with the gate. */
+/**
+ * Removes a permit, which either watches its run or sends a notice to its gate. A notice that has arrived already is
+ * counted when the gate is converted.
+ */
 function convertPermit(txn: Txn, draft: Draft): void {
   const data = fieldsOf(parse(dataOf(txn, draft.now)));
   const space = namespaceOf(draft.id);
@@ -116,7 +127,7 @@ function convertPermit(txn: Txn, draft: Draft): void {
   adopt(txn, site, { ticket, hasEnded, untilMs: isCount(until) ? until : undefined });
 }
 
-/** @param data that of the gate, if it is no longer stored */
+/** @param data the data of the gate, if the gate is no longer stored */
 function siteOf(txn: Txn, gate: StateId, data?: Fields): Site | undefined {
   const name = poolOf(gate);
   const state = peekState(txn, gate);
@@ -161,7 +172,7 @@ function convertGate(txn: Txn, draft: Draft): void {
   if (stored["codec"] !== undefined) convertEncoded(txn, site, draft);
 }
 
-/** The gate has received this, and no worker has stored its turn. */
+/** Counts a value that the gate has received, but that no worker has handled in a commit. */
 function countResult(txn: Txn, site: Site, { chan, data, atMs }: Result): void {
   if (chan === gateChannel(site.gate, "in")) return countNotice(site, parse(data), atMs);
   const ticket = chan?.startsWith(`${site.gate}/~`) ? ticketIn(parse(data)) : undefined;
@@ -191,7 +202,7 @@ function convertEncoded(txn: Txn, site: Site, { now }: Draft): void {
 interface Holder {
   readonly ticket: Ticket;
   readonly hasEnded?: boolean;
-  /** At a rate: it counts as started then. */
+  /** At a rate, the run counts as started at this time. */
   readonly untilMs?: number | undefined;
 }
 
@@ -208,7 +219,10 @@ function adopt(txn: Txn, site: Site, { ticket, hasEnded, untilMs }: Holder): voi
   else if (untilMs !== undefined) countStart(site.pool, [closed?.atMs ?? Math.min(untilMs, txn.nowMs), weight ?? 1]);
 }
 
-/** Undefined if the run has ended, or has a place or a take at the pool already: it would wait for itself. */
+/**
+ * Opens a run that can get a place. Returns undefined if the run has ended, or has a place or a take at the pool
+ * already, because it would then wait for itself.
+ */
 function openRun(txn: Txn, { gate, pool }: Site, id: StateId): Draft | undefined {
   const run = namespaceOf(id) === namespaceOf(gate) && !roleOf(id) ? openState(txn, id) : undefined;
   if (run === undefined || run.now.anonymous) return undefined;
@@ -218,7 +232,7 @@ function openRun(txn: Txn, { gate, pool }: Site, id: StateId): Draft | undefined
   return (lock ?? selects[0]) && shares.every((one) => poolId(one) !== pool.id) ? run : undefined;
 }
 
-/** The lease and the version of the run stay, so its worker notices nothing. */
+/** Gives the run a place. Its lease and its version stay, so its worker notices nothing. */
 function givePlace(
   txn: Txn,
   { name, pool }: Site,
@@ -233,7 +247,9 @@ function givePlace(
   addPlace(txn, run, { as, ...name, ...(weight && { weight }), ...marks, ...spending });
 }
 
-/** The gate has taken the ticket of this run, and owes it an answer. The run waits for that answer, or is about to. */
+/**
+ * Queues a run again whose ticket the gate has received without replying. The run waits for that reply, or is about to.
+ */
 function requeue(txn: Txn, site: Site, ticket: Ticket): void {
   const space = namespaceOf(site.gate);
   const queue = queueChannel(site.gate, ticket.priority ?? 0);
@@ -245,11 +261,17 @@ function requeue(txn: Txn, site: Site, ticket: Ticket): void {
   const select = run?.now.selects.find(({ cases }) => isAsking(cases[0]));
   const delivered = run?.now.lock?.delivered ?? [];
   if (!run || !select || delivered.includes(cancelSelect)) return;
-  // Its worker would only store the wait for the answer. No code has begun, so this is no failed attempt.
+  // The worker would only commit the wait for the reply. No code has begun, so this does not count as a failed attempt.
   if (delivered.includes(select.id)) {
     abandonLease(txn, run);
     run.now.attempt = Math.max(0, run.now.attempt - 1);
   }
   const cases = [takeOf(run.id, { pool: site.name, ticket, queue })];
   replaceSelect(txn, run, select, { id: select.id, choice: "order", cases });
+}
+
+/** Whether the cluster may still have gates when it reaches version 3: it has states, or has not finished converting. */
+export function mayHaveGates(meta: Meta): boolean {
+  if (has(versionOf(meta), "takes")) return meta.settings.isConverting === true;
+  return Object.values(meta.counts).some((count) => count > 0);
 }

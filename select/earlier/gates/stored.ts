@@ -12,6 +12,7 @@ import {
   ruleId,
   rulePrefix,
 } from "../../../protocol/frozen/limits.js";
+import { present } from "../../../protocol/frozen/present.js";
 import type { Ticket } from "../../../protocol/limits.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
 import type { Bound, Limit, Need, Raw, StateId } from "../../types.js";
@@ -44,7 +45,7 @@ export function gateOf({ limit, key }: PoolName): StateId | undefined {
   return found?.limit === limit && found.key === (key || undefined) ? gate : undefined;
 }
 
-/** The trait for a state with this data, if it is a rule. */
+/** The `limit` trait for a state with this data. Undefined unless the state is a rule. */
 export function limitIn(id: StateId, data: Raw | null | undefined): Limit | undefined {
   if (!id.startsWith(rulePrefix, namespaceOf(id).length)) return undefined;
   const { format, kind, declared, set, keys } = fieldsOf(parse(data));
@@ -63,20 +64,22 @@ export function boundIn(value: unknown): Bound {
   return { count: isCount(count) ? count : null, ...(isCount(periodMs) && { periodMs: periodMs || 1 }) };
 }
 
-/** Its names have no namespace. */
+/** Reads a ticket. The names in a ticket have no namespace. */
 export function ticketIn(value: unknown): Ticket | undefined {
   const { id, permit, pass, priority, weight, full, withinMs } = fieldsOf(value);
   if (!isName(id) || !isName(permit)) return undefined;
-  return {
-    ...boundIn(value),
+  const { count, periodMs } = boundIn(value);
+  return present({
+    count,
+    periodMs,
     id,
     permit,
-    ...(isName(pass) && { pass }),
-    ...(Number.isSafeInteger(priority) && { priority: priority as number }),
-    ...(isCount(weight) && { weight }),
-    ...((full === "drop" || full === "replace") && { full }),
-    ...(isCount(withinMs) && { withinMs }),
-  };
+    pass: isName(pass) ? pass : undefined,
+    priority: Number.isSafeInteger(priority) ? (priority as number) : undefined,
+    weight: isCount(weight) ? weight : undefined,
+    full: full === "drop" || full === "replace" ? full : undefined,
+    withinMs: isCount(withinMs) ? withinMs : undefined,
+  });
 }
 
 export function parse(raw: Raw | null | undefined): unknown {

@@ -28,7 +28,10 @@ export function withoutGates<C extends PutCommand | PatchCommand>(command: C): C
   return members ? Object.assign({}, command, members) : command;
 }
 
-/** A worker of 0.3.0 declares another value than a stored definition has. It then only gives its lock back. */
+/**
+ * Whether a worker of 0.3.0 declares another value than a stored definition has. Its PATCH then only releases the
+ * lease.
+ */
 function isOverruled({ data, lock }: PatchCommand): boolean {
   const { defined, declared } = fieldsOf(parse(data));
   return lock !== undefined && typeof defined === "string" && defined !== boundText(boundIn(declared));
@@ -56,7 +59,9 @@ function runMembers(command: PutCommand | PatchCommand): Partial<PutCommand> | P
   };
 }
 
-/** The engine reads the priority from the state. */
+/**
+ * Whether the select tells a gate the priority of its run. The engine drops it, and reads the priority from the state.
+ */
 function tellsPriority({ cases: [first] }: SelectSpec): boolean {
   return first?.op === "send" && gateAt(first.chan, "priority") !== undefined;
 }
@@ -89,7 +94,10 @@ export function spentAfter({ periodMs, withinMs }: Ticket): { spentAfterMs?: num
   return { spentAfterMs: withinMs === undefined ? 0 : withinMs + startMsMax };
 }
 
-/** A step holds a queue by a small state that sends a notice to the gate. */
+/**
+ * A step makes a queue rest by spawning a small state that sends a notice to the gate. This turns the notice into a
+ * rest.
+ */
 function restsOf({ selects }: SpawnSpec): Rest[] {
   const restOf = (one: CaseSpec): Rest[] => {
     if (one.op !== "send") return [];

@@ -25,7 +25,7 @@ const spawn = list(many, (n) => ({ id: `child-${n}`, selects: [n % 2 === 0 ? now
 function open(before: readonly Command[] = []): TestEngine {
   const engine = new TestEngine();
   engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, selectsMax: many } });
-  for (const command of before) engine.answer(command);
+  for (const command of before) engine.respond(command);
   return engine;
 }
 
@@ -64,7 +64,7 @@ test.each<[string, Command, (readonly Command[])?]>([
 
 test("a commit that cancels many selects", () => {
   const engine = open([put("a", apart)]);
-  const response = engine.answer(lock);
+  const response = engine.respond(lock);
   const token = response.kind === "handOuts" ? response.handOuts[0]?.state.lock?.token : undefined;
   const command = put("a", [], { lock: token ?? "", cancel: apart.map(({ id }) => id) });
   const steps = [...engine.machine.steps({ index: ++engine.index, nowMs: engine.nowMs, command })];
