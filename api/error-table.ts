@@ -6,7 +6,7 @@ import type { ErrorCode } from "../protocol/errors.js";
 interface Problem {
   readonly status: number;
   readonly title: string;
-  /** Only for the manual, like `remedy`: Markdown with links from docs/api/. */
+  /** `meaning` and `remedy` are only for the manual. They are Markdown, with links relative to docs/api/. */
   readonly meaning: string;
   readonly remedy: string;
 }
@@ -108,7 +108,7 @@ export const problems = {
     status: 409,
     title: "The select resolved before it could be cancelled",
     meaning: "A select in `Cancel` has a result already. The response has it as `Result`.",
-    remedy: "Process the result. The next poll returns it too.",
+    remedy: "Handle the result. The next poll returns it too.",
   },
   result_not_processed: {
     status: 422,
@@ -153,7 +153,7 @@ export const problems = {
     title: "The run owes a compensation",
     meaning:
       "A [compensation](../sdk/failed-runs.md#failed-compensations) of the run has failed, so you cannot restart the run, or delete it without `force`.",
-    remedy: "Retry or settle that compensation. Or undo its work by hand, and delete the run with `force`.",
+    remedy: "Retry or settle that compensation. Or reverse its work by hand, and delete the run with `force`.",
   },
   refused: {
     status: 422,
@@ -170,7 +170,7 @@ export const problems = {
   unanswered: {
     status: 409,
     title: "The run has not answered the request",
-    meaning: "The run took a request, but the iteration of its loop ended without an answer.",
+    meaning: "The run took a request, but the iteration of its loop ended without a reply.",
     remedy: "Call `reply` or `refuse` in the workflow.",
   },
   encoded: {

@@ -1,5 +1,5 @@
 /**
- * One HTTP request and its answer: what handlers get and return.
+ * One HTTP request and its response: what handlers get and return.
  *
  * Handlers return a {@link Reply} or throw. Only streams, sessions, backups and large values write to the response themselves.
  */
@@ -37,7 +37,9 @@ import { SlctError } from "../protocol/errors.js";
 
 export interface Api {
   readonly node: Node;
-  /** Only set if `node` checks the rights of a token. Nothing that is read here may reach the caller. */
+  /**
+   * The node without checks, if `node` checks the rights of a token. Nothing that is read from it may reach the caller.
+   */
   readonly unguardedNode?: Node;
   /** Absent in a test cluster. */
   readonly clusterId?: string | undefined;
@@ -59,7 +61,7 @@ export interface Api {
   readonly heartbeatMs: number;
   /** A backup ends when its client has read nothing for this long. */
   readonly backupIdleMs: number;
-  /** False: changes get no log line. */
+  /** If this is false, changes get no log line. */
   readonly audits?: boolean | undefined;
 }
 
@@ -83,28 +85,28 @@ export interface Exchange {
   /** Parameters of the path, percent-decoded once. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
-  /** Of a request that the node makes for a client (inner.ts). `res` is then the response to that client. */
+  /** Set if the node makes this request for a client (inner.ts). `res` is then the response to that client. */
   readonly inner?: Inner;
-  /** Of a route for runs, which parses the values in its body. */
+  /** The memory that a route for runs has claimed, because it parses the values in its body. */
   readonly claim?: Claim;
 }
 
 export interface Inner {
   readonly body: Buffer | undefined;
-  /** Its command may have the same log entry as others. */
+  /** The command of this request may share a log entry with others. */
   readonly mayShare?: boolean;
   readonly onSubmit?: () => void;
-  /** Ends its wait. */
+  /** Ends the wait of this request. */
   readonly signal?: AbortSignal;
-  /** Takes its warnings, in place of the header of the response. */
+  /** Collects the warnings of this request, instead of the header of the response. */
   readonly warnings?: Set<string>;
-  /** A route for runs asks, and will parse the answer. */
+  /** The request comes from a route for runs, which will parse the response. */
   readonly isParsed?: true;
 }
 
 export interface Reply {
   readonly status: number;
-  /** Node sends a string together with the headers in one write. */
+  /** Node.js sends a string together with the headers in one write. */
   readonly body: Buffer | string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Default `application/json`. */
@@ -115,12 +117,12 @@ export interface Reply {
   readonly changed?: false;
 }
 
-/** Returns undefined if it has written the answer itself. */
+/** A handler returns undefined if it has written the response itself. */
 export type Handler = (exchange: Exchange) => Reply | Promise<Reply | undefined>;
 
-// --------------------------------------------------------------------------------------------------------- answers
+// ------------------------------------------------------------------------------------------------------- responses
 
-/** @param index log index that the answer includes, for the header `Slct-Index` */
+/** @param index the log index that the response includes, for the header `Slct-Index` */
 export function json(status: number, value: object, index: number, headers: Record<string, string> = {}): Reply {
   return { status, body: JSON.stringify(value), headers: { "Slct-Index": String(index), ...headers } };
 }
@@ -134,7 +136,7 @@ export function chunks(
   return { status, body: joinChunks(parts), headers: { "Slct-Index": String(index), ...headers } };
 }
 
-/** A large text would stay on the heap until its client has read it. */
+/** Turns a large body into a Buffer, because a string would stay on the heap until the client has read it. */
 export function withBuffer(reply: Reply): Reply {
   const { body } = reply;
   return typeof body === "string" && body.length >= largeBytesMin ? { ...reply, body: Buffer.from(body) } : reply;
@@ -144,10 +146,10 @@ export function etag(version: number): { ETag: string } {
   return { ETag: `"${version}"` };
 }
 
-/** What a node says of itself in each answer. */
+/** What a node says about itself in each response. */
 export type Standing = Pick<Node, "appliedIndex" | "clusterVersion" | "restore">;
 
-/** For an answer that is no {@link Reply}. */
+/** The headers of {@link Standing}, for a response that is not a {@link Reply}. */
 export function standingHeaders(node: Standing | undefined): Record<string, string> {
   if (node === undefined) return {};
   const { appliedIndex, clusterVersion, restore } = node;
@@ -161,7 +163,7 @@ export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion, r
   const head: (string | number)[] = ["X-Content-Type-Options", "nosniff", "Cache-Control", cache];
   head.push("Slct-Cluster-Version", clusterVersion);
   if (restore) head.push("Slct-Restore", restoreHeader(restore));
-  // For 304 it would have to be the length of the state, and 204 has none: RFC 9110, section 8.6.
+  // A 304 would have to give the length of the state, and a 204 has no length: RFC 9110, section 8.6.
   if (status !== 304 && status !== 204) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
   for (const name in headers) head.push(name, headers[name] ?? "");
   res.writeHead(status, head as OutgoingHttpHeader[]);
@@ -174,7 +176,7 @@ export function idOf({ api, params }: Exchange): string {
   return stateId(params["id"] ?? "", api.rules.limits.idBytesMax);
 }
 
-/** Of a request that changes a state. */
+/** The ID, the preconditions and the rules of a request that changes a state. */
 export function targetOf(exchange: Exchange): Target {
   return { id: idOf(exchange), given: preconditionsOf(exchange.req), rules: exchange.api.rules };
 }
@@ -195,10 +197,10 @@ export async function neededBodyOf<N extends BodyName>(exchange: Exchange, name:
   return body;
 }
 
-/** Each part of the work on more than this takes milliseconds. */
+/** For a body above this size, each part of the work takes milliseconds. */
 const bytesPerTurn = 64 * 1024;
 
-/** Between two parts of the work on a large request, others get a turn. */
+/** Lets other requests run between two parts of the work on a large request. */
 export async function giveWay({ req }: Pick<Exchange, "req">): Promise<void> {
   if (Number(req.headers["content-length"] ?? Infinity) > bytesPerTurn) await nextTurn();
 }
@@ -213,7 +215,7 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
     api.metrics.softLimit.inc();
   }
   if (exchange.claim) await exchange.claim.parse(parsedBytesOf(bytes));
-  // The body came from a callback of I/O: the next turn begins only after the next wait.
+  // This code runs in the I/O callback that brought the body, so other requests run only after a further wait.
   await giveWay(exchange);
   const { body, ignored } = readBody(name, bytes, limits);
   warnIgnored(inner?.warnings ?? res, ignored);
@@ -228,7 +230,8 @@ const warningsMax = 32;
 /** Tells the client which of its names have no effect. */
 export function warnIgnored(to: ServerResponse | Set<string>, names: Iterable<string>): void {
   for (const name of [...names].slice(0, ignoredMax)) {
-    // A header cannot have every character. The way through a Buffer replaces halves of characters.
+    // A header cannot have every character. The conversion to a Buffer replaces lone surrogates, which `encodeURI`
+    // refuses.
     warn(to, `ignored ${encodeURI(Buffer.from(name.slice(0, 100)).toString())}`);
   }
 }
@@ -244,7 +247,7 @@ export function waitMsOf({ api, query }: Pick<Exchange, "api" | "query">): numbe
   return Math.min(msOf(query, "wait"), api.rules.limits.waitMaxMs);
 }
 
-/** Aborts if the client disconnects before it has the answer. */
+/** A signal that aborts if the client disconnects before it has the response. */
 export function signalOf({ res, inner }: Exchange): AbortSignal {
   if (inner?.signal) return inner.signal;
   const controller = new AbortController();
@@ -257,7 +260,7 @@ export function signalOf({ res, inner }: Exchange): AbortSignal {
 
 // ------------------------------------------------------------------------------------------------------- the cluster
 
-/** For a read after {@link freshen}, or after a wait. */
+/** Reads the records of this node as they are. Use it after {@link freshen}, or after a wait. */
 export const local: Freshness = { stale: true, minIndex: 0 };
 
 /** How fresh a read must be. @throws SlctError `bad_request` */
@@ -270,8 +273,8 @@ export function freshnessOf({ req, query }: Exchange): Freshness {
 }
 
 /**
- * Waits until this node can answer a list as fresh as the client asks. @throws SlctError `bad_request`, `timeout`,
- * `no_leader`
+ * Waits until the records of this node are as fresh as the client asks.
+ * @throws SlctError `bad_request`, `timeout`, `no_leader`
  */
 export async function freshen(exchange: Exchange): Promise<void> {
   await exchange.api.node.fresh(freshnessOf(exchange));

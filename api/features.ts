@@ -21,7 +21,8 @@ function refusalOf(feature: RefusedFeature): string {
 }
 
 /**
- * The engine applies these fields in any cluster version, so every request and every answer of a callback must pass here.
+ * The engine applies these fields in any cluster version, so every request and every response to a callback must pass
+ * here.
  * @throws SlctError `not_ready`
  */
 export async function checkNewFields(node: Node, command: Command): Promise<void> {

@@ -12,7 +12,7 @@ export interface InnerRoute {
   readonly parameters: ReadonlySet<string>;
 }
 
-/** By method and path, such as `PUT /state/:id`. */
+/** The routes by method and path, such as `PUT /state/:id`. */
 export type InnerRoutes = ReadonlyMap<string, InnerRoute>;
 
 export interface InnerRequest extends Inner {

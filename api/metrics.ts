@@ -5,9 +5,9 @@ import { Counter, Histogram } from "prom-client";
 import type { Registry } from "prom-client";
 
 export interface ApiMetrics {
-  /** Counts and times one answered request. `code` is `ok` or an error code. */
+  /** Counts and times one finished request. `code` is `ok` or an error code. */
   readonly observe: (labels: { route: string; method: string; code: string }, seconds: number) => void;
-  /** For the requests in a batch, which are counted but not timed. */
+  /** Counts the requests in a batch, which are not timed. */
   readonly responses: Counter;
   readonly softLimit: Counter;
   readonly storeFailures: Counter;

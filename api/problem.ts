@@ -9,8 +9,8 @@ import { problems } from "./error-table.js";
 import { joinChunks } from "./wire/json-writer.js";
 import { resultChunks } from "./wire/responses.js";
 
-/** Detail of an error that holds a {@link Result} of the engine, not JSON. */
-const resultMember = "Result";
+/** The detail of an error that holds a {@link Result} of the engine instead of JSON. */
+const resultField = "Result";
 
 /** Seconds, for the header `Retry-After` of a 503. */
 export const retryAfterSeconds = 1;
@@ -30,7 +30,7 @@ export class HttpRefusal extends Error {
   }
 }
 
-/** A refusal that another thread or node has made, with the headers that belong to its status. */
+/** A refusal that the host's thread or another node has made, with the headers that belong to its status. */
 export function refusalOf(status: number, code: ErrorCode, message: string): HttpRefusal {
   return new HttpRefusal(status, code, message, {
     ...(status === 401 && { "WWW-Authenticate": "Bearer" }),
@@ -48,19 +48,27 @@ export function toProblem(error: unknown, instance?: string): ProblemOut {
   if (!(error instanceof SlctError) || error.code === "internal") {
     return document("internal", problems.internal, where);
   }
-  const details = Object.entries(error.details).filter(([member]) => member !== resultMember);
+  const details = Object.entries(error.details).filter(([field]) => field !== resultField);
   return {
     ...Object.fromEntries(details),
     ...document(error.code, problems[error.code], { detail: error.message, ...where }),
   };
 }
 
-/** The document as text. The data of a `Result` is copied as text, so that it stays exact. */
+/** The document as JSON text. The data of a `Result` is copied without parsing, so that it stays exact. */
 export function problemBody(error: unknown, problem: ProblemOut): Buffer {
   const text = JSON.stringify(problem);
-  const result = error instanceof SlctError ? error.details[resultMember] : undefined;
+  const result = error instanceof SlctError ? error.details[resultField] : undefined;
   if (result === undefined) return Buffer.from(text);
-  return joinChunks([text.slice(0, -1), `,"${resultMember}":`, ...resultChunks(result as Result), "}"]);
+  return joinChunks([text.slice(0, -1), `,"${resultField}":`, ...resultChunks(result as Result), "}"]);
+}
+
+/** The headers that the response to this error needs besides those of every problem document. */
+export function errorHeaders(error: unknown, { status }: ProblemOut): Record<string, string> {
+  return {
+    ...(status === 503 && { "Retry-After": String(retryAfterSeconds) }),
+    ...(error instanceof HttpRefusal && error.headers),
+  };
 }
 
 function document(
@@ -74,6 +82,6 @@ function document(
 /** A refusal of the engine as an error. */
 export function refusalError(refusal: Refusal): SlctError {
   const held = refusal.code === "lock_error" ? { LockUntil: null } : {};
-  const result = refusal.result === undefined ? {} : { [resultMember]: refusal.result };
+  const result = refusal.result === undefined ? {} : { [resultField]: refusal.result };
   return new SlctError(refusal.code, refusal.message, { ...held, ...refusal.details, ...result });
 }

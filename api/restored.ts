@@ -9,21 +9,24 @@ import type { Restore } from "../select/restore.js";
 import type { StateDelivery } from "../select/outcome.js";
 import { isWorkflowRun } from "../select/states/run-state.js";
 
-/** A number with the size of a time has 12 bits for a fraction. */
+/** A double as large as a time in milliseconds has 12 bits left for a fraction. */
 const fractions = 4096;
 
 export function restoreHeader({ mark, index }: Restore): string {
   return `${index}-${mark}`;
 }
 
-/** @param mark that of the restore. Without one, the time stays as it is */
+/** @param mark the mark of the restore. Without one, the time stays as it is */
 export function markedTime(createdAtMs: number, mark: string | undefined): number {
   if (mark === undefined) return createdAtMs;
   const fraction = 1 + (Number.parseInt(mark.slice(0, 8), 16) % (fractions - 1));
   return createdAtMs + fraction / fractions;
 }
 
-/** The hand-out as a worker gets it. No worker can remember a run that was created after the restore. */
+/**
+ * The delivery as a worker gets it. A run that was created after the restore keeps its time, because no worker
+ * remembers it.
+ */
 export function forWorker(delivery: StateDelivery, restore: Restore | undefined): StateDelivery {
   const { state, data } = delivery;
   if (restore === undefined || state.createdAtMs > restore.atMs || !isWorkflowRun(state, data)) return delivery;

@@ -38,7 +38,7 @@ import type { InnerRoutes } from "./inner.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
 import { routeDocs } from "./openapi/routes.js";
-import { withService } from "./runs/state-api.js";
+import { withStateApi } from "./runs/state-api.js";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 
@@ -48,7 +48,7 @@ export interface Route {
   readonly methods: Readonly<Partial<Record<Method, Handler>>>;
   /** Methods for which the next matching route is tried. `/state/:id` then says that `poll` is not a valid ID. */
   readonly leftToNextRoute?: readonly Method[];
-  /** GET gives out locks. It needs the right to write, and there is no HEAD. */
+  /** A GET of this route returns locks. So it needs the right to write, and the route has no HEAD. */
   readonly unsafeGet?: boolean;
 }
 
@@ -77,7 +77,7 @@ export const routes: readonly Route[] = [
   { path: "/select", right: "names", methods: { POST: selectCases } },
   { path: "/state/:id/lock", right: "names", methods: { POST: lockState, DELETE: unlockState } },
   { path: "/leases", right: "names", methods: { GET: listLeases }, unsafeGet: true },
-  { path: "/pulse", right: "pulse", methods: { POST: takeWorkerHeartbeat } },
+  { path: "/pulse", right: "heartbeat", methods: { POST: takeWorkerHeartbeat } },
   { path: "/state", right: "names", methods: { GET: listStates } },
   { path: "/state/:id/pause", right: "names", methods: { PUT: pauseState } },
   { path: "/state/:id/resume", right: "names", methods: { PUT: resumeState } },
@@ -96,7 +96,7 @@ export const routes: readonly Route[] = [
   {
     path: "/run/:id",
     right: "names",
-    methods: { GET: overStates(getRun), PUT: (exchange) => withService(forStart(exchange), ofStates, putRun) },
+    methods: { GET: overStates(getRun), PUT: (exchange) => withStateApi(forStart(exchange), ofStates, putRun) },
   },
   { path: "/run/:id/timeline", right: "names", methods: { GET: overStates(getTimeline) } },
   { path: "/run/:id/stream/:name", right: "names", methods: { GET: overStates(readStream) } },
@@ -121,7 +121,7 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/fail", right: "names", methods: { POST: overStates(failTask) } },
   { path: "/run/:id/release", right: "names", methods: { POST: overStates(releaseTask) } },
   { path: "/session", right: "token", methods: { POST: openSession } },
-  { path: "/session/:id", right: "pulse", methods: { POST: postToSession } },
+  { path: "/session/:id", right: "heartbeat", methods: { POST: postToSession } },
   { path: "/value", right: "token", methods: { GET: getValueStore } },
   { path: "/value/sweep", right: "admin", methods: { POST: sweepValues } },
   { path: "/value/:key", right: "token", methods: { GET: getValue, PUT: putValue } },
@@ -164,7 +164,7 @@ const ofStates: InnerRoutes = new Map(
 /** What a batch can have: the changes of one state or channel, and a select. */
 const changes: InnerRoutes = new Map([...ofStates].filter(([name]) => !/^GET |\/channel$/.test(name)));
 
-/** A batch that is answered in lines can also read. */
+/** A batch that responds in lines can also read. */
 const inLines: InnerRoutes = new Map(
   [...ofStates].filter(([name]) => changes.has(name) || name === "GET /state/:id" || name === "GET /channel"),
 );
@@ -180,7 +180,7 @@ async function closeChecked(exchange: Exchange): Promise<Reply> {
 }
 
 function overStates(handler: RunHandler): Handler {
-  return (exchange) => withService(exchange, ofStates, handler);
+  return (exchange) => withStateApi(exchange, ofStates, handler);
 }
 
 /** The names that the query of a route may have: those of its description. */

@@ -19,7 +19,7 @@ export interface ApiLimits {
   readonly headerBytesMax: number;
   /** A request must have arrived within this time. */
   readonly receiveTimeoutMs: number;
-  /** The longest `wait`. Longer ones are cut: proxies give up after 50 or 60 s. */
+  /** The longest `wait`. Longer ones are cut, because proxies give up after 50 or 60 s. */
   readonly waitMaxMs: number;
   /** An idle connection is closed after this time. It must be longer than clients and proxies keep theirs. */
   readonly keepAliveMs: number;

@@ -1,5 +1,5 @@
 /**
- * The HTTP server of a node: finds the handler of a request, and turns errors into answers. Start reading here.
+ * The HTTP server of a node: finds the handler of a request, and turns errors into responses. Start reading here.
  *
  * Timeouts and refusals before a request has a handler: http/http-server.ts.
  */
@@ -57,9 +57,9 @@ export interface ApiOptions {
   readonly heartbeatMs?: number;
   /** A backup ends when its client has read nothing for this long. Default 60 s. */
   readonly backupIdleMs?: number;
-  /** To tell clients that the server will stop. */
+  /** Tells clients that the server will stop. */
   readonly drain?: Drain;
-  /** Of workers in other languages. Default: this node runs no host. */
+  /** The sessions of workers in other languages. Default: this node runs no host. */
   readonly sessions?: Sessions | undefined;
   /** The URL of a member, for requests to its sessions. Default: none is passed on. */
   readonly memberUrl?: (id: string) => string | undefined;
@@ -68,7 +68,7 @@ export interface ApiOptions {
   readonly transfers?: Partial<TransferLimits>;
 }
 
-/** The server; it does not listen yet. */
+/** Creates the server, which does not listen yet. */
 export function createServer(node: Node, options: ApiOptions): Server {
   const { limits, logger, registry, checkCallback } = options;
   const { heartbeatMs = 15_000, backupIdleMs = backupIdleMsDefault, drain = new Drain() } = options;
@@ -105,7 +105,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   for (const route of routes) {
     const { path, right, unsafeGet: changes = false } = route;
     const methods = Object.entries(route.methods) as [Method, Handler][];
-    const services = new Map<string, ServedApi>(
+    const services = new Map<string, ServedRoute>(
       methods.map(([method, handler]) => [
         method,
         { api, route: path, right, changes, handler, parameters: parametersOf(route, method) },
@@ -113,7 +113,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
     );
     const other = { ...openTo(api), route: path, handler: notAllowed(route) };
     app.route(route.path).all((req, res, next) => {
-      // HEAD is a GET without a body in its answer.
+      // HEAD is a GET without a body in its response.
       const method = req.method === "HEAD" && route.unsafeGet !== true ? "GET" : req.method;
       if (route.leftToNextRoute?.includes(req.method as Method)) next();
       else void serve(services.get(method) ?? other, req, res);
@@ -139,24 +139,24 @@ export function createServer(node: Node, options: ApiOptions): Server {
   return hardenedServer(app, { ...defaultHttpOptions, ...http, limits, certificate, node, upgrade });
 }
 
-interface ServedApi {
+interface ServedRoute {
   readonly api: Api;
   readonly route: string;
   readonly right: Right;
   readonly handler: Handler;
   /** Names that its query may have. */
   readonly parameters: ReadonlySet<string>;
-  /** It changes something although it is a GET. */
+  /** The route changes something even in a GET. */
   readonly changes: boolean;
 }
 
-/** A service that only refuses. */
-function openTo(api: Api): Omit<ServedApi, "route" | "handler"> {
+/** What a route needs that checks no token, such as one that only refuses. */
+function openTo(api: Api): Omit<ServedRoute, "route" | "handler"> {
   return { api, right: "open", changes: false, parameters: new Set() };
 }
 
-/** Answers one request and counts it. Never throws. */
-async function serve(service: ServedApi, req: Request, res: Response): Promise<void> {
+/** Responds to one request and counts it. An error becomes the response, so the promise never rejects. */
+async function serve(service: ServedRoute, req: Request, res: Response): Promise<void> {
   const { api, route, right, changes, handler, parameters } = service;
   const startedMs = performance.now();
   let code = "ok";
@@ -180,7 +180,7 @@ async function serve(service: ServedApi, req: Request, res: Response): Promise<v
     if (reply) send(api, res, withBuffer(reply), isChange);
   } catch (error) {
     code = report(api, error, { route, method: req.method });
-    responseError(api, error, req, res);
+    respondWithError(api, error, req, res);
   }
   const method = knownMethods.has(req.method) ? req.method : "other";
   api.metrics.observe({ route, method, code }, (performance.now() - startedMs) / 1000);
@@ -199,8 +199,8 @@ const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);
 
 const knownMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS"]);
 
-function responseError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
-  // Part of an answer may be sent already: then only a broken connection can report the error.
+function respondWithError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
+  // Part of the response may be sent already. Then only a broken connection can report the error.
   if (res.headersSent) return void res.destroy();
   sendError({ req, res, error, node: api.node });
 }
@@ -226,7 +226,7 @@ function noRoute(req: IncomingMessage): SlctError {
   return new SlctError("not_found", `There is no route ${path}.${hint}`);
 }
 
-/** More parts than a route has. */
+/** Matches a path with more parts than any route has, which usually means that a slash in a name was not encoded. */
 const namedPath = /^\/(state|channel|run)\/(.+\/.+)$/;
 const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork|fork\/preview|stream\/[^/]+)$/;
 const emptyName = /^\/(state|channel|run)\/(\/|$)/;

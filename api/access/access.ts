@@ -1,5 +1,6 @@
 /**
- * Who may send a request: finds the token of `Authorization: Bearer`, and gives the node as that token may use it.
+ * Decides who may send a request: finds the token of `Authorization: Bearer`, and returns the node as that token may
+ * use it.
  */
 import type { IncomingMessage } from "node:http";
 import type { Node } from "../../cluster/node.js";
@@ -10,17 +11,20 @@ import { unauthorized, type TokenList } from "./token-list.js";
 import type { Rights, Token } from "./tokens.js";
 
 /**
- * What a route needs. `open`: no token. `token`: any. `names`: the names that it uses are checked where it uses them
- * (guarded-node.ts). `pulse`: likewise, and outside the rate of the token, or a busy worker would seem dead.
+ * The right that a route needs.
+ * - `open`: no token.
+ * - `token`: any token.
+ * - `names`: the names that the request uses are checked where it uses them (guarded-node.ts).
+ * - `heartbeat`: like `names`, but the request does not count for the token's rate, or a busy worker would seem dead.
  */
-export type Right = "open" | "token" | "names" | "pulse" | "metrics" | "admin";
+export type Right = "open" | "token" | "names" | "heartbeat" | "metrics" | "admin";
 
 export interface Caller {
-  /** Of the token. */
+  /** The name of the token. */
   readonly name: string;
   readonly rights: Rights;
   readonly node: Node;
-  /** It may write the runs that the token may start (handlers/start-only.ts). */
+  /** A node that may also write the runs that the token may start (handlers/start-only.ts). */
   readonly startingNode: Node;
 }
 
@@ -41,7 +45,7 @@ export class Access {
   }
 
   /**
-   * @param changes the request is to change something
+   * @param changes whether the request changes something
    * @returns undefined if everybody may do this
    * @throws HttpRefusal 401, 429
    * @throws SlctError `forbidden`
@@ -52,7 +56,7 @@ export class Access {
     if (text === undefined) throw unauthorized("This needs a token: Authorization: Bearer …");
     const token = this.#tokens.find(text);
     const { name, rights } = token;
-    if (right !== "pulse") this.#tokens.budgetOf(token).request(token);
+    if (right !== "heartbeat") this.#tokens.budgetOf(token).request(token);
     if (right === "admin" || right === "metrics") checkRight(token, right);
     const { reading, changing, starting } = this.#use(token);
     return { name, rights, node: changes ? changing : reading, startingNode: starting };
@@ -92,7 +96,7 @@ export class Access {
   }
 }
 
-/** The token that a request has, valid or not. */
+/** The token that a request carries, whether it is valid or not. */
 export function bearerOf({ headers }: Pick<IncomingMessage, "headers">): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(headers.authorization ?? "")?.[1];
 }

@@ -1,12 +1,12 @@
 /**
- * What the tokens of one name use of a node: requests in the last second, requests that wait, and states that exist. Their limits can
- * change, so each call brings the token.
+ * Counts what the tokens of one name use of a node: requests in the last second, requests that wait, and states that
+ * exist. Their limits can change at any time, so each call passes the current token.
  */
 import type { Node } from "../../cluster/node.js";
 import { HttpRefusal } from "../problem.js";
 import type { Token } from "./tokens.js";
 
-/** Counting states takes at most this part of the time, so the number may be older. */
+/** Counting states may take at most this share of the time. A count that took long is therefore reused for longer. */
 const countingPart = 1 / 50;
 const pageMax = 1000;
 
@@ -51,7 +51,9 @@ export class Budget {
     return true;
   }
 
-  /** Stops at the limit. */
+  /**
+   * Counts the states that the token can write. The count stops at `most`, because a higher number makes no difference.
+   */
   async #countStates(token: Token, node: Pick<Node, "states">, most: number): Promise<void> {
     const beganMs = performance.now();
     const prefixes = [...new Set([...token.rights.write, ...(token.rights.start ?? [])])];

@@ -15,7 +15,10 @@ import type { Token } from "./tokens.js";
 
 const decoder = new TextDecoder();
 
-/** A name that the token must be able to read, to read the state `id`. For definitions, a part of their type is enough. */
+/**
+ * The name that the token must be able to read in order to read the state `id`. For the definitions of a type, a right
+ * to any part of that type is enough.
+ */
 export function readAs({ rights }: Token, id: string): string {
   const space = namespaceOf(id);
   if (!id.startsWith(space + definitionPrefix)) return id;
@@ -23,7 +26,9 @@ export function readAs({ rights }: Token, id: string): string {
   return [...rights.read, ...rights.write].find((prefix) => prefix.startsWith(type) || type.startsWith(prefix)) ?? id;
 }
 
-/** The take with which a run waits for the limits of its definition. {@link checkedTakes} checks its rights. */
+/**
+ * Whether a run waits with this take for the limits of its definition. {@link checkedTakes} checks the rights for it.
+ */
 export function isTakeOfRun({ as, needs }: Take): boolean {
   return (as === startPlaces || as === attemptPlaces) && needs.every(({ limit }) => readRuleId(splitId(limit).id));
 }
@@ -55,8 +60,9 @@ export function hasDoubtfulTakes(token: Token, command: Command): command is Put
 }
 
 /**
- * A new run whose take no definition allows starts without it, and its first worker takes the places.
- * @returns members that replace those of the command
+ * Checks the takes that only a stored definition can allow. If none allows the take of a new run, the run starts
+ * without it, and its first worker takes the places.
+ * @returns fields that replace those of the command
  * @throws SlctError `forbidden` for such a take of a run that exists
  */
 export async function checkedTakes(

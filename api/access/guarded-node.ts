@@ -1,7 +1,9 @@
 /**
- * The node as a token may use it: it checks the names in every command, every read and every answer, so that no route can forget to.
+ * The node as a token may use it. This wrapper checks the names in every command, every read and every response, so
+ * that no route can forget to check them.
  *
- * Each check takes the token as it is in the list then. A read is checked before and after it runs, and a wait whenever the list changes.
+ * Each check uses the token as the list has it at that moment. A read is checked before and after it runs, and a wait
+ * is checked whenever the list changes.
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
@@ -30,13 +32,15 @@ export class GuardedNode implements Node {
   readonly #hash: string;
   readonly #changes: boolean;
   readonly #starts: boolean;
-  /** Later commands wait for it, so that those of a batch keep their order. */
+  /**
+   * The checks of the latest command. Later commands wait for them, so that the commands of a batch keep their order.
+   */
   #lastAdmission: Promise<unknown> | undefined;
 
   /**
-   * @param hash of the token
-   * @param changes for requests that change what they read
-   * @param starts the token may also write the runs that it may start
+   * @param hash the hash of the token
+   * @param changes whether the requests change what they read, and so need the right to write it
+   * @param starts whether the token may also write the runs that it may start
    */
   constructor(node: Node, tokens: TokenList, hash: string, changes: boolean, starts = false) {
     this.#node = node;
@@ -134,7 +138,7 @@ export class GuardedNode implements Node {
     return { ...page, chans: page.chans.map((record) => withVisibleOwners(this.#token, record)) };
   }
 
-  /** The caller has seen that the state is not yet what it waits for. */
+  /** The caller has already seen that the state has not reached `until`. */
   async watch(id: string, until: Until, options: Waiting): Promise<void> {
     const check = () => checkRead(this.#token, this.#changes, id);
     check();
@@ -161,7 +165,7 @@ export class GuardedNode implements Node {
     );
   }
 
-  /** It follows pulses, which were checked. */
+  /** This needs no check, because a hang-up follows worker heartbeats that were checked. */
   hangUp(workerHeartbeat: WorkerHeartbeat): ReturnType<Node["hangUp"]> {
     return this.#node.hangUp(workerHeartbeat);
   }
@@ -178,7 +182,7 @@ export class GuardedNode implements Node {
     return { ...backup, pieces: checked(backup.pieces, check), end: () => backup.end() };
   }
 
-  // The routes of the following need a right of their own.
+  // The routes that call the following methods check a right of their own.
 
   cluster(): ReturnType<Node["cluster"]> {
     return this.#node.cluster();
@@ -243,7 +247,8 @@ export class GuardedNode implements Node {
   }
 
   async #admitInTurn(command: Command): Promise<Admission> {
-    // States are counted for one command after the other. Selects ask at once: one round of the leader serves them all.
+    // States are counted for one command after the other. Selects are checked at once, so that they share a round of
+    // the leader.
     const early = command.kind === "select" ? this.#admit(command) : undefined;
     early?.catch(() => undefined);
     const next = () => early ?? this.#admit(command);
@@ -271,21 +276,24 @@ function responseOf<A extends EngineResponse>(
   return visibleOutcome(token, admission.ifVersion === 0 ? withoutRoom(token, command, committed) : committed);
 }
 
-/** A PUT keeps its `wait`, with which it takes a state that is pending at once. */
+/**
+ * The command for a token that may not wait. A PUT keeps its `wait`, with which it takes a state that is pending at
+ * once.
+ */
 function withoutWait<C extends Waitable>(command: C): C {
   if (command.kind === "demand") return { ...command, park: false };
   return command.kind === "select" ? { ...command, wait: undefined } : command;
 }
 
-/** A poll or select that would have had to wait. */
+/** Whether a poll or a select would have had to wait. */
 function hasFoundNothing({ kind }: Waitable, { outcome }: Committed): boolean {
   if (!outcome.ok) return outcome.code === "not_ready";
   return kind === "demand" && outcome.answer.kind === "handOuts" && outcome.answer.handOuts.length === 0;
 }
 
 /**
- * Such an answer is sent even if the token was removed while its entry was on the way: a value that has left its channel would be lost.
- * A state is not, since its lease ends.
+ * Whether the response must be sent even if the token was removed while its entry was on the way. A value that has left
+ * its channel would otherwise be lost. A delivered state is not lost, because its lease ends.
  */
 function hasTakenEffect({ outcome }: Committed): boolean {
   if (!outcome.ok) return false;

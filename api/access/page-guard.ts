@@ -1,9 +1,9 @@
 /**
  * Keeps web pages of other sites out.
  *
- * A browser sends the requests of a page to this machine and its network without asking anybody. And the owner of a site can
- * point its name at a node (DNS rebinding): then the page belongs to the node, as far as the browser knows. What shows such
- * requests are headers that a page cannot change, and the name in `Host`.
+ * A browser sends the requests of any page to this machine and its network without asking the user. The owner of a site
+ * can also point its name at a node (DNS rebinding), and the browser then thinks that the page belongs to the node. The
+ * node recognises such requests by headers that a page cannot change, and by the name in `Host`.
  */
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
@@ -38,7 +38,7 @@ export class PageGuard {
     return name !== undefined && this.#allowed.has(name) ? undefined : name;
   }
 
-  /** @throws SlctError `forbidden` unless it is the name of a member */
+  /** @throws SlctError `forbidden` unless a member of the cluster has this name */
   async checkName(name: string): Promise<void> {
     const nodes = (await this.#node?.cluster())?.nodes ?? [];
     if (nodes.some(({ api }) => nameOf(hostOf(api)) === name)) return;
@@ -51,7 +51,7 @@ export class PageGuard {
 function otherSite(headers: Asked["headers"], changes: boolean): string | undefined {
   const { origin, referer, host = "" } = headers;
   const site = headers["sec-fetch-site"];
-  // A link to something that can be read: the other page does not see it.
+  // A link to something that can be read is harmless, because the other page does not see the response.
   const isLink = headers["sec-fetch-dest"] === "document" && origin === undefined && !changes;
   if (site !== undefined)
     return site === "same-origin" || site === "none" || isLink ? undefined : (origin ?? "another site");
@@ -62,12 +62,12 @@ function otherSite(headers: Asked["headers"], changes: boolean): string | undefi
 /**
  * The name in `Host`, if it may be that of a site whose owner has pointed it at this node.
  *
- * A browser tells by `Sec-Fetch-Site` that a page came over HTTPS, which such a site cannot do. Programs may use any name,
- * unless they are on this machine and ask without a proxy: there a public name is more likely an attack.
+ * With `Sec-Fetch-Site` a browser shows that a page came over HTTPS, which such a site cannot offer. Programs may use
+ * any name, unless they are on this machine and use no proxy: there a public name is more likely an attack.
  */
 function strangeName({ headers, socket }: Asked): string | undefined {
   const name = nameOf(headers.host ?? "");
-  // A site has no certificate for this node.
+  // Another site has no certificate for this node, so it cannot rebind a name over HTTPS.
   if (socket.encrypted === true) return undefined;
   if (name === "" || isIP(name) !== 0 || /^(.+\.)?localhost$/.test(name)) return undefined;
   if (isOldPage(headers)) return name;
@@ -75,7 +75,7 @@ function strangeName({ headers, socket }: Asked): string | undefined {
   return isPublic && isFromThisMachine({ headers, socket }) ? name : undefined;
 }
 
-/** Over loopback, and not from a proxy that says so. */
+/** Whether the request came over loopback, and no header shows that a proxy has forwarded it. */
 export function isFromThisMachine({ headers, socket }: Asked): boolean {
   return isLoopback(socket.remoteAddress) && !forwarding.some((one) => one in headers);
 }
@@ -83,8 +83,9 @@ export function isFromThisMachine({ headers, socket }: Asked): boolean {
 const forwarding = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via"];
 
 /**
- * A browser that sends no `Sec-Fetch` headers, as for all pages over plain HTTP that are not on localhost. It always says which
- * languages and encodings it takes. `fetch` of Node.js does so too, but also sends `Sec-Fetch-Mode`, which a page cannot.
+ * Whether the request comes from a browser that sends no `Sec-Fetch` headers, as for all pages over plain HTTP that are
+ * not on localhost. A browser always says which languages and encodings it accepts. `fetch` of Node.js does so too, but
+ * it also sends `Sec-Fetch-Mode`, which a page cannot set.
  */
 function isOldPage(headers: Asked["headers"]): boolean {
   const encodings = headers["accept-encoding"] ?? "";

@@ -1,6 +1,6 @@
 /**
- * Decides which names a token may use. A prefix covers IDs of states and names of channels alike: what a process named
- * `order` uses begins with `order/`.
+ * Decides which names a token may use. A prefix covers IDs of states and names of channels alike: all names that a
+ * workflow called `order` uses begin with `order/`.
  */
 import { SlctError } from "../../protocol/errors.js";
 import { selectsOf, type Command, type SpawnSpec } from "../../select/command.js";
@@ -26,7 +26,7 @@ export function checkRead(
 export function checkCommand({ name, rights }: Token, command: Command): void {
   if (rights.admin) return;
   checkNames(rights.write, namesIn(command), `${name} may not write`);
-  // A select can do without names, and is still an entry in the log.
+  // A select can do without names, but it still writes an entry to the log.
   if (rights.write.length === 0) throw new SlctError("forbidden", `The token ${name} has no right write.`);
 }
 
@@ -36,8 +36,8 @@ export function checkRight({ name, rights }: Token, right: "admin" | "metrics"):
 }
 
 /**
- * For a large value, which has a namespace and no name: a right to any name in that namespace is enough. A start may
- * upload its input.
+ * Checks the right to a large value, which has a namespace and no name. A right to any name in that namespace is
+ * enough. The right `start` counts as a right to write, because a start may upload its input.
  * @param namespace without its colon. Empty: a right to any name at all is enough
  * @throws SlctError `forbidden`
  */
@@ -56,7 +56,7 @@ export function checkWithin(
   );
 }
 
-/** For a token that may read nothing. A session that only checks runs needs no right to write. */
+/** The refusal for a token that may read nothing. A session that only checks runs needs no right to write. */
 export function sessionRefusal(name: string): SlctError {
   return new SlctError("forbidden", `The token ${name} may not open a session: it has no right read or write.`);
 }
@@ -72,10 +72,10 @@ export function asStarter(token: Token): Token {
   return starter;
 }
 
-/** A token stays the same object until its rights change, and its users rely on that. */
+/** A token must stay the same object until its rights change, because guarded-node.ts compares tokens by identity. */
 const starters = new WeakMap<Token, Token>();
 
-/** Prefixes of the names that an answer may show to the token. */
+/** The prefixes of the names that a response may show to the token. */
 export function visibleTo({ rights }: Pick<Token, "rights">): readonly string[] {
   return rights.admin ? [""] : [...rights.read, ...rights.write];
 }
@@ -164,7 +164,7 @@ export function hasCallback(command: Command): boolean {
 }
 
 /**
- * The command with the name of the token at its callbacks: what their receivers answer has the rights of this token.
+ * Adds the name of the token to the callbacks of the command, so that the responses of their receivers get its rights.
  */
 export function signCallbacks<C extends Command>(command: C, { name: by, rights }: Token): C {
   if (rights.admin || !hasCallback(command)) return command;

@@ -11,12 +11,12 @@ import { checkedTakes, hasDoubtfulTakes } from "./definitions.js";
 import { createdBy, hasCallback } from "./rights.js";
 import type { Token } from "./tokens.js";
 
-/** Members that replace those of the command. */
+/** Fields that replace those of the command. */
 export interface Admission extends Partial<Pick<PutCommand, "selects" | "spawn">> {
   readonly route?: string;
   /**
-   * The token has no room for the states. No state has version 0, so the engine refuses the command, unless it repeats one that took
-   * effect: then it gets the first answer.
+   * Set if the token has no room for the new states. No state has version 0, so the engine refuses the command. But if
+   * the command repeats one that took effect, it still gets the first response.
    */
   readonly ifVersion?: 0;
 }
@@ -44,7 +44,7 @@ export async function admit(token: Token, command: Command, node: Node, budget: 
   return (await budget.create(token, created, node)) ? takes : { ifVersion: 0 };
 }
 
-/** A value for an open state, and a state in place of an ended one, need no room. */
+/** Whether the PUT sends a value to an existing state or replaces it. Such a PUT needs no room for a new state. */
 async function usesExistingId(command: Command, node: Node): Promise<boolean> {
   if (command.kind !== "put" || (command.send ?? command.ifEnded) === undefined) return false;
   return (await node.state(command.id, { stale: false, minIndex: 0 })).record !== undefined;

@@ -14,18 +14,18 @@ import { hashOf, type Token } from "./tokens.js";
 export class TokenList {
   #byHash: ReadonlyMap<string, Token> | undefined;
   #byName: ReadonlyMap<string, Token> = new Map();
-  /** Valid tokens that clients have sent, which need not be hashed again. */
+  /** The valid tokens that clients have sent, so that they need not be hashed again. */
   readonly #byText = new Map<string, Token>();
-  /** By name: a token that is replaced, or gets other rights, keeps what it has used. */
+  /** Budgets are kept by name, so a token that is replaced, or gets other rights, keeps what it has used. */
   readonly #budgets = new Map<string, Budget>();
-  /** Called after every change of the list. Each request that waits has one. */
+  /** These functions are called after every change of the list. Each request that waits has one. */
   readonly listeners = new Set<() => void>();
 
   get isGiven(): boolean {
     return this.#byHash !== undefined;
   }
 
-  /** To be called again when the list has changed. A token that is gone is refused from then on, also in its open requests. */
+  /** Sets or replaces the list. A token that is gone is refused from then on, even in its open requests. */
   use(tokens: readonly Token[]): void {
     this.#byText.clear();
     const before = this.#byHash;
@@ -66,7 +66,7 @@ export class TokenList {
   }
 
   /**
-   * A callback hands the state out. So the token that has set it must still be allowed to take the state.
+   * A callback delivers the state. So the token that has set the callback must still be allowed to take the state.
    * @throws SlctError `forbidden`
    */
   checkCall(state: State): void {
@@ -75,7 +75,7 @@ export class TokenList {
   }
 
   /**
-   * The answer of a callback has the rights of the token that has set the callback, and its limit of states.
+   * The response to a callback has the rights of the token that has set the callback, and its limit of states.
    * @throws SlctError `forbidden`, `overloaded`
    */
   async checkResponse<C extends Command>(command: C, sent: State, node: Pick<Node, "state" | "states">): Promise<C> {
@@ -87,7 +87,7 @@ export class TokenList {
     return signCallbacks(Object.assign({}, command, await checkedTakes(token, command, node)), token);
   }
 
-  /** Undefined if the callback may do everything. */
+  /** The token that has set the callback. Undefined if the callback may do everything. */
   #setterOf({ callback }: State): Token | undefined {
     const by = callback?.by;
     if (by === undefined || !this.isGiven) return undefined;

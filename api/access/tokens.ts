@@ -9,17 +9,18 @@
  * ```
  */
 import { hash as digest } from "node:crypto";
+import { withPlainStart } from "../earlier/tokens.js";
 import { memberIdPattern } from "../wire/addresses.js";
 
 /** What a token may do. An empty prefix stands for all names, of states and channels alike. */
 export interface Rights {
   readonly read: readonly string[];
-  /** They can be read, too. */
+  /** The token can also read these names. */
   readonly write: readonly string[];
-  /** Runs with these IDs can be started, and neither read nor changed. Absent if there are none. */
+  /** The token can start runs with these prefixes, but neither read nor change them. Absent if there are none. */
   readonly start?: readonly string[];
   readonly metrics: boolean;
-  /** Everything: the names above, the cluster, its members and backups. */
+  /** The right to everything: all names, the cluster, its members and backups. */
   readonly admin: boolean;
   /** The most requests a second on each node. */
   readonly rate?: number;
@@ -36,7 +37,10 @@ export interface Token {
   readonly hash: string;
 }
 
-/** Gets each slip that a node tolerates: the token then has no more rights than its writer can have meant. */
+/**
+ * Receives each slip in the file that a node tolerates. The token then has no more rights than its writer can have
+ * meant.
+ */
 type OnSlip = (text: string) => void;
 
 const hashPattern = /^[0-9a-f]{64}$/i;
@@ -59,7 +63,7 @@ export function parseTokens(text: string, onSlip: OnSlip = () => undefined): Tok
       const token = parseLine(words, report);
       const { name, hash } = token;
       const rights = writeRights(token.rights);
-      // Two lines of one name replace a token without a pause.
+      // Two lines may have the same name, so that an operator can replace a token without a pause.
       if ((rightsByName.get(name) ?? rights) !== rights) throw new Error(`${name} has other rights in an earlier line`);
       const other = nameByHash.get(hash) ?? name;
       if (other !== name) report(`${name} has the same token as ${other}, and takes its place`);
@@ -81,7 +85,7 @@ function parseLine([name = "", ...words]: readonly string[], onSlip: OnSlip): To
   const remarked = words.findIndex((word, at) => hashPattern.test(word) && words[at + 1]?.startsWith("#") === true);
   const hashAt = remarked === -1 ? words.length - 1 : remarked;
   const hash = words[hashAt] ?? "";
-  // The word is not repeated: somebody may have written the token itself.
+  // The message does not quote the word, because somebody may have written the token itself there.
   if (!hashPattern.test(hash)) throw new Error(`${name} has no SHA-256 at its end: 64 hexadecimal digits`);
   if (hasLineEnd(words.slice(0, hashAt)))
     throw new Error(`${name} has a SHA-256 and a second token among its rights: put each token on a line of its own`);
@@ -104,7 +108,8 @@ function hasLineEnd(words: readonly string[]): boolean {
 export const limits = ["rate", "waits", "states"] as const;
 
 /**
- * `start` is a right only before `read` and `write`. Behind them it is a prefix, as in the files of 0.4.0.
+ * `start` is a right only before `read` and `write`. Behind them it is a prefix, so that existing files keep their
+ * meaning.
  * @throws Error
  */
 export function parseRights(words: readonly string[], onSlip: OnSlip = () => undefined): Rights {
@@ -144,7 +149,10 @@ function isLateStart(words: readonly string[], at: number, earlier: readonly str
   return words[at] === "start" && earlier.length > 0 && /[/:*]$/.test(words[at + 1] ?? "");
 }
 
-/** Nothing for a token, which would no longer be hidden in its encoded form. */
+/**
+ * Gives no advice for a word that looks like a token, because the log would no longer hide the token in its encoded
+ * form.
+ */
 function adviceFor(word: string): string {
   return word.startsWith("slct_") ? "" : `. If it is a prefix, write ${writePrefix(word)}`;
 }
@@ -201,7 +209,7 @@ function withoutLateStart(word: string, at: number, words: readonly string[]): s
   return isLateStart(words, at, words.slice(0, at)) ? "%73tart" : word;
 }
 
-/** What would be read as something else is percent-encoded, as in a path. */
+/** Percent-encodes, as in a path, the characters of a prefix that the parser would read as something else. */
 function writePrefix(prefix: string): string {
   if (prefix === "") return "*";
   const encode = (character: string) =>
@@ -222,8 +230,7 @@ export function fingerprintOf(tokens: readonly Token[]): string {
   const lines = tokens.map(({ name, rights, hash }) => {
     const { start = [], read, write } = rights;
     const sorted = { ...rights, start: start.toSorted(), read: read.toSorted(), write: write.toSorted() };
-    // Nodes of 0.4.0 must get the same fingerprint, and they do not encode this prefix.
-    return `${name} ${writeRights(sorted).replaceAll(" %73tart ", " start ")} ${hash}`;
+    return `${name} ${withPlainStart(writeRights(sorted))} ${hash}`;
   });
   return hashOf([...new Set(lines)].sort().join("\n")).slice(0, 16);
 }

@@ -1,6 +1,6 @@
 /**
- * Answers as a token may see them. A request names what it uses, but its answer can name more: the owners of a channel, and whatever
- * the first request with its Request-Id has used.
+ * Responses as a token may see them. The rights cover the names in a request, but its response can have further names:
+ * the owners of a channel, and whatever the first request with the same Request-Id has used.
  */
 import type { Committed } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -28,7 +28,7 @@ function visibleResponse(token: Token, response: EngineResponse): EngineResponse
     case "result": {
       const { op, chan } = response.result;
       if (op === "time" || chan == null || sees(token, chan)) return response;
-      throw new SlctError("forbidden", `The token ${token.name} may not read the first answer to this Request-Id.`);
+      throw new SlctError("forbidden", `The token ${token.name} may not read the first response to this Request-Id.`);
     }
     case "done":
     case "group":

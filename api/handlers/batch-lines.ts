@@ -1,6 +1,6 @@
 /**
- * `POST /batch/lines`: independent requests that share one HTTP request. All begin at once, and each is answered with a line
- * when it is ready, so they may wait. Closing the connection ends all their waits.
+ * `POST /batch/lines`: independent requests that share one HTTP request. All begin at once, and each gets a line as its
+ * response when it is ready, so they may wait. Closing the connection ends all their waits.
  */
 import { setMaxListeners } from "node:events";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -20,7 +20,7 @@ import { responseBytesMax, bytesPerTurn, takers } from "./batch.js";
 
 type Item = BodyOf<"LinesItem">;
 
-/** Such an answer is sent however much the client has still to read. */
+/** A response up to this size is sent however much the client still has to read. */
 const smallBytesMax = 4096;
 /** An nginx that buffers holds the end of a long line until more comes. So an empty line follows after this time. */
 const nudgeMs = 50;
@@ -68,7 +68,7 @@ class Lines {
     await sleep(probeMs, undefined, { signal: this.#signal }).catch(() => undefined);
   }
 
-  /** Never rejects. */
+  /** Runs one request and writes its line. An error becomes a line too, so the promise never rejects. */
   async #respond(item: Item, position: number): Promise<void> {
     const { api, res } = this.#whole;
     const labels = { route: linesPath, method: item.Method, code: "ok" };
@@ -95,8 +95,8 @@ class Lines {
 
   #open(item: Item, position: number, warnings: Set<string>): [Handler, Exchange] {
     const { api, req, res } = this.#whole;
-    // The batch itself has counted for the first one.
-    const caller = api.access.callerOf(req, position === 0 ? "pulse" : "names", item.Method !== "GET");
+    // The batch itself has counted against the token's rate, in place of its first request.
+    const caller = api.access.callerOf(req, position === 0 ? "heartbeat" : "names", item.Method !== "GET");
     const text = rawOf(item.Body) as Buffer | undefined;
     const opened = openInner({ api: apiFor(api, caller), caller, req, res }, this.#routes, {
       method: item.Method,
@@ -125,7 +125,7 @@ class Lines {
     this.#nudge = this.#nudge?.refresh() ?? setTimeout(() => res.write("\n"), nudgeMs);
   }
 
-  /** The headers go with the first lines. */
+  /** Returns the lines that are not sent yet. Before the first lines, it writes the headers. */
   #take(): Buffer {
     const { api, res } = this.#whole;
     if (api.drain.begun) res.shouldKeepAlive = false;

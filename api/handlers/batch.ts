@@ -1,7 +1,8 @@
 /**
  * `POST /batch`: many changes in one request. Each goes through the handler of its route, with the rights and limits of a single request.
  *
- * The next one begins when the one before has submitted its command. So they keep their order, and share synced writes.
+ * Each request begins when the one before it has submitted its command. So they keep their order, and share synced
+ * writes.
  */
 import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -20,15 +21,18 @@ import { refuse } from "../wire/values.js";
 type Item = BodyOf<"BatchItem">;
 
 const requestsMax = 1000;
-/** Others get a turn after so many requests or bytes: some milliseconds. */
+/** The batch lets other work run after this many requests or bytes, which take some milliseconds. */
 const requestsPerTurn = 128;
 export const bytesPerTurn = 128 * 1024;
 /** A larger body gets a log entry of its own, so that a shared one is decoded within milliseconds. */
 const sharedBytesMax = 2048;
-/** Requests whose answers have values of any size. After so many, the batch waits for their answers. */
+/**
+ * The responses to these requests have values of any size. After `takersMax` of them, the batch waits for their
+ * responses.
+ */
 export const takers = /\/(recv|select|lock)(\?|$)/;
 const takersMax = 32;
-/** With so much in its answer, a batch refuses its remaining requests. */
+/** Once its response has this many bytes, a batch refuses its remaining requests. */
 export const responseBytesMax = 4 * 1024 * 1024;
 
 export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promise<Reply> {
@@ -40,9 +44,9 @@ export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promis
   let taking = 0;
   let turn = 0;
   for (const [position, item] of Requests.entries()) {
-    // Nobody would get the values that it receives.
+    // The client has left, so the values that further requests receive would be lost.
     if (exchange.res.destroyed) break;
-    await new Promise<void>((next) => responses.push(batch.answer(item, position, next)));
+    await new Promise<void>((next) => responses.push(batch.respond(item, position, next)));
     if (takers.test(item.Path) && ++taking % takersMax === 0) await Promise.all(responses);
     turn += Math.max(1 / requestsPerTurn, (rawOf(item.Body)?.length ?? 0) / bytesPerTurn);
     if (turn >= 1) turn = await nextTurn(0);
@@ -55,7 +59,7 @@ class Batch {
   readonly #whole: Exchange;
   readonly #changes: InnerRoutes;
   readonly #shares: boolean;
-  /** Begins the Request-Id of requests that have none of their own. */
+  /** The prefix of the Request-Id for requests that have none of their own. */
   readonly #name: string | undefined;
   #responseBytes = 0;
 
@@ -67,8 +71,11 @@ class Batch {
     this.#name = requestId && hash("sha256", requestId, "base64url").slice(0, 22);
   }
 
-  /** Never rejects. @param next is called when the next request may begin */
-  async answer(item: Item, position: number, next: () => void): Promise<Chunk[]> {
+  /**
+   * Runs one request. An error becomes its response, so the promise never rejects.
+   * @param next is called when the next request may begin
+   */
+  async respond(item: Item, position: number, next: () => void): Promise<Chunk[]> {
     const { api } = this.#whole;
     let reply: Reply;
     try {
@@ -89,8 +96,11 @@ class Batch {
   #open(item: Item, position: number, onSubmit: () => void): [Handler, Exchange] {
     const { api, caller, req: whole } = this.#whole;
     if (this.#responseBytes > responseBytesMax)
-      throw new SlctError("overloaded", "The answer of the batch is full; nothing was done. Send this request again.");
-    // The batch itself has counted for the first one.
+      throw new SlctError(
+        "overloaded",
+        "The response of the batch is full; nothing was done. Send this request again.",
+      );
+    // The batch itself has counted against the token's rate, in place of its first request.
     if (caller && position > 0) api.access.callerOf(whole, "names", true);
     const text = rawOf(item.Body) as Buffer | undefined;
     const body = text && !isNull(text) ? text : undefined;

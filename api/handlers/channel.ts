@@ -42,7 +42,9 @@ export async function closeChan(exchange: Exchange): Promise<Reply> {
   return changed(exchange, { kind: "close", ...given, chan, ...closeValue(Value), ...keep });
 }
 
-/** 201 is for a channel that PUT has made. Closing an unknown channel also creates it, but answers 200. */
+/**
+ * The status 201 is for a channel that PUT has made. Closing an unknown channel also creates it, but responds with 200.
+ */
 async function changed(exchange: Exchange, command: Extract<Command, { kind: "make" | "close" }>): Promise<Reply> {
   await reachMinIndex(exchange);
   await refusePlainValues(exchange, command);
@@ -61,7 +63,10 @@ export async function dropChan(exchange: Exchange): Promise<Reply> {
   return json(200, { Chan: chan, Deleted: true }, committed.index);
 }
 
-/** Removes those of one page that nobody uses. Old ones of a state go with it: it may still ask for their value. */
+/**
+ * Deletes the idle channels of one page. With `before`, it spares channels that have owners, because those may still
+ * ask for the value.
+ */
 export async function dropChans(exchange: Exchange): Promise<Reply> {
   const { query } = exchange;
   if (!query.get("prefix") && !query.get("before"))
@@ -71,7 +76,7 @@ export async function dropChans(exchange: Exchange): Promise<Reply> {
   const isSpared = (chan: Chan) => Boolean(query.get("before")) && chan.owners !== undefined;
   const idle = chans.filter(({ chan }) => chan.count + chan.sendq.count + chan.recvq.count === 0 && !isSpared(chan));
   const dropped = await Promise.all(idle.map(({ chan }) => node.submit({ kind: "drop", chan: chan.id })));
-  // One that came into use meanwhile was refused.
+  // The engine has refused to drop a channel that came into use meanwhile.
   const deleted = dropped.filter(({ outcome }) => outcome.ok).length;
   return json(200, { Deleted: deleted, Cursor: cursorText(cursor) }, node.appliedIndex);
 }

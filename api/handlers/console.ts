@@ -23,7 +23,7 @@ const policy = [
   ...["style-src", "script-src", "font-src", "img-src", "connect-src"].map((kind) => `${kind} 'self'`),
 ].join("; ");
 
-/** @param dir has the built files */
+/** @param dir the directory with the built files */
 export function consoleFiles(dir: string, tokens: TokenList): Handler {
   return async ({ req, params }) => {
     if (!tokens.isGiven && !isFromThisMachine(req)) {

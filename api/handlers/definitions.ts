@@ -32,7 +32,9 @@ export const deleteDefinition: RunHandler = async (exchange, service) => {
   return respond(exchange, await removeDefinition(service, changedType(exchange), name));
 };
 
-/** A request that would change nothing needs the right too. */
+/**
+ * Checks the right to change the definitions here, because a request that would change nothing needs that right too.
+ */
 function changedType(exchange: Exchange): string {
   const type = typeIn(exchange);
   if (exchange.caller) checkRead(exchange.caller, true, definitionId(type));

@@ -1,9 +1,10 @@
 /**
  * Gives an owner to the inbox of a run that does not exist, so that its signals do not stay for ever.
  *
- * The owner is a keeper: a state that is done, and that the engine deletes after the retention time. A run that starts before
- * takes the inboxes over, because it may read them much later. The sender and the start each look after their own write, so
- * the later one sees the other. A write does not fail if this does: the inbox then belongs to the run when it first reads there.
+ * The owner is a keeper: a state that is done, and that the engine deletes after the retention time. A run that starts
+ * before then takes the inboxes over, because it may read them much later. The sender and the start each check after
+ * their own write, so the later one sees the other. If this work fails, the write still succeeds: the inbox then
+ * belongs to the run when the run first reads there.
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -14,10 +15,10 @@ import { pageMax } from "../../protocol/paths.js";
 import type { MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
 import { local, type Api } from "../exchange.js";
 
-/** The lease in which the retention time of a keeper begins again. */
+/** The length of the lease with which a node commits a keeper, so that its retention time begins again. */
 const renewMs = 10_000;
 
-/** Call it after the command was applied. */
+/** Call this after the command was applied. */
 export async function ownEarlySignals(api: Api, command: PutCommand | PatchCommand): Promise<void> {
   const { node } = api;
   if (!has(node.clusterVersion, "owners")) return;
@@ -30,14 +31,19 @@ export async function ownEarlySignals(api: Api, command: PutCommand | PatchComma
   }
 }
 
-/** Such a write must not wait for a hand-out, because the keeper may be deleted meanwhile. */
+/**
+ * Whether the write starts a run that has a keeper. Such a write must not wait for a delivery, because retention may
+ * delete the keeper meanwhile.
+ */
 export async function startsSignalledRun(node: Node, command: PutCommand | PatchCommand): Promise<boolean> {
-  // If the token may not read there, the write is refused.
+  // If the token may not read the keeper, the write will be refused anyway.
   for (const id of startedBy(command)) if (await exists(node, keeperOf(id)).catch(() => false)) return true;
   return false;
 }
 
-/** Every run owns its result from its start on. */
+/**
+ * The IDs of the runs that the command starts. They are recognised by `own`, because every run owns its result channel.
+ */
 function startedBy(command: PutCommand | PatchCommand): string[] {
   const created = command.kind === "put" && command.lock === undefined ? [command] : [];
   return [...created, ...(command.spawn ?? [])].flatMap(({ id, own }) => (own ? id : []));
@@ -50,7 +56,7 @@ async function exists(node: Node, id: string): Promise<boolean> {
 async function keep({ node, logger }: Api, make: MakeSpec, id: string): Promise<void> {
   const { owners = [] } = (await node.chan(make.chan, local)).record?.chan ?? {};
   if (owners.some(({ state }) => state === id)) return;
-  // The write has started the run too.
+  // The write has also started the run, so the run itself can own the inbox.
   if (await exists(node, id)) return void (await node.submit({ kind: "make", ...make }));
   const keeper = keeperOf(id);
   if (await exists(node, keeper)) await renew(node, keeper);
@@ -63,7 +69,9 @@ async function keep({ node, logger }: Api, make: MakeSpec, id: string): Promise<
   if (await exists(node, id)) await takeOver(node, id);
 }
 
-/** If another signal holds the keeper, that one renews it. */
+/**
+ * Restarts the retention time of the keeper. If the sender of another signal holds the keeper, that sender restarts it.
+ */
 async function renew(node: Node, id: string): Promise<void> {
   const { outcome } = await node.submit({ kind: "lock", id, forMs: renewMs });
   const lock = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts[0].state.lock : undefined;
@@ -81,6 +89,6 @@ async function takeOver(node: Node, id: string): Promise<void> {
     ),
   );
   const isComplete = kept.length > 0 && cursor === undefined && made.every(({ outcome }) => outcome.ok);
-  // Otherwise the signals would outlive a run that is deleted soon, and reach the next one.
+  // The keeper must go, or the signals would outlive a run that is deleted soon, and reach the next run with its ID.
   if (isComplete) await node.submit({ kind: "delete", id: keeper, force: true });
 }

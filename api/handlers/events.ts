@@ -36,9 +36,10 @@ export async function readEvents(exchange: Exchange): Promise<Reply | undefined>
 }
 
 /**
- * Starts after `Last-Event-ID`, or after `after`, or now. Ends when the client disconnects or the node stops: then the client reconnects
- * with the last ID that it got. A heartbeat has an ID too, so that the ID of a quiet stream does not grow old.
- * Its comment comes last: readers that drop comments up to the blank line drop all of it.
+ * Streams the events after `Last-Event-ID`, or after `after`, or from now on. The stream ends when the client
+ * disconnects or the node stops, and the client then reconnects with the last ID that it got. A heartbeat has an ID
+ * too, so that the ID of a quiet stream does not grow old. The comment of a heartbeat comes last, because some readers
+ * drop everything from a comment up to the blank line.
  */
 async function streamEvents(exchange: Exchange, prefix: string): Promise<undefined> {
   const { api, req, res } = exchange;
@@ -53,7 +54,10 @@ async function streamEvents(exchange: Exchange, prefix: string): Promise<undefin
     after = page.at(-1)?.index ?? Math.max(after, seen);
     return page.length > 0 ? eventText(page) : `id: ${after}\n: still here\n\n`;
   };
-  /** A browser never reconnects after an error status, so a reader that missed events is told by an event, and goes on. */
+  /**
+   * A browser never reconnects after an error status. So an event tells a reader that it has missed events, and it
+   * continues.
+   */
   const readOn = (waitMs: number) =>
     read(waitMs).catch((error: unknown) => {
       if (!(error instanceof SlctError) || error.code !== "compacted") throw error;

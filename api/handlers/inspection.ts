@@ -47,7 +47,7 @@ function typesOf(query: Query, prefix: string): string[] | undefined {
   return [...new Set(names)].map((name) => prefix + name);
 }
 
-/** Tells what the token can do in effect: to write includes to read, and `admin` includes everything. */
+/** Tells what the token can do in effect: the right to write includes reading, and `admin` includes everything. */
 export function getToken({ api, caller }: Exchange): Promise<Reply> {
   const all = { read: [], write: [""], metrics: true, admin: true };
   const { read, write, metrics, admin } = caller === undefined || caller.rights.admin ? all : caller.rights;

@@ -1,5 +1,5 @@
 /**
- * Requests of workers: poll for states, take and extend a lease, give it back, list leases, send a pulse, pause a state.
+ * Requests of workers: poll for states; take, extend, release and list leases; send a worker heartbeat; pause a state.
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
@@ -64,7 +64,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   return deliveries.length > 0 ? reply : { ...reply, changed: false };
 }
 
-/** With a lock it extends the lease (a heartbeat); without one it takes a lease by hand. */
+/** With a lock, the request extends the lease (a heartbeat). Without one, it takes a lease by the ID of the state. */
 export async function lockState(exchange: Exchange): Promise<Reply> {
   const { id, given } = targetOf(exchange);
   const body = await bodyOf(exchange, "LockBody");
@@ -77,7 +77,8 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   if (response.kind === "lease")
     return json(200, { Lock: response.token, LockUntil: response.untilMs }, committed.index);
   const [delivery] = response.handOuts;
-  // A client that locks a run to repair it compares the hand-out with the state that it has read.
+  // A client that takes a run to repair it compares the delivery with the state that it has read, so the times must
+  // match.
   const shown = worker === undefined ? delivery : forWorker(delivery, exchange.api.node.restore);
   return chunks(200, chunksOf(exchange, shown), committed.index, etag(delivery.state.version));
 }
@@ -86,7 +87,7 @@ function chunksOf(exchange: Exchange, delivery: StateDelivery): Chunk[] {
   return deliveryChunks({ ...delivery, state: lightened(exchange, delivery.state) });
 }
 
-/** A page is one of all running states, so it can be empty and have a cursor. */
+/** Filters one page of all running states, so a page can be empty and still have a cursor. */
 export async function listLeases(exchange: Exchange): Promise<Reply> {
   const { api, query, req } = exchange;
   const worker = namedWorkerOf(req);
@@ -108,7 +109,7 @@ export function takeWorkerHeartbeat({ api, req }: Exchange): Reply {
   if (api.drain.begun || !api.node.ready())
     throw new SlctError(
       "no_leader",
-      "The pulse counts, but this node is not ready. Send the next one to another node.",
+      "The worker heartbeat counts, but this node is not ready. Send the next one to another node.",
     );
   return { ...json(200, { Alive: true }, api.node.appliedIndex), changed: false };
 }

@@ -12,7 +12,8 @@ export async function getCluster({ api }: Exchange): Promise<Reply> {
 }
 
 /**
- * The process is alive. Clients read its readiness here, because those that keep asking `/readyz` count as balancers (api/http/drain.ts).
+ * Says that this process is alive. Clients of the SDK read the node's readiness here, because callers that keep asking
+ * `/readyz` count as balancers (api/http/drain.ts).
  */
 export function getHealth({ api }: Exchange): Reply {
   const { node, drain, load } = api;
@@ -20,7 +21,7 @@ export function getHealth({ api }: Exchange): Reply {
   return json(200, { Alive: true }, node.appliedIndex, { "Slct-Ready": String(node.ready()), ...leader });
 }
 
-/** The node knows a leader and is caught up. */
+/** Succeeds if the node knows a leader and is caught up. */
 export function getReady({ api }: Exchange): Reply {
   if (api.drain.begun) throw new SlctError("no_leader", "This node is about to stop.");
   if (!api.node.ready()) throw new SlctError("no_leader", "This node knows no leader or is not caught up.");

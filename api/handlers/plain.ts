@@ -1,8 +1,8 @@
 /**
  * Send, receive or select without a state.
  *
- * Each is one anonymous select. When its wait ends, it is withdrawn through the log: so a value is either in the
- * answer or still in its channel, never lost.
+ * Each request is one anonymous select. When its wait ends, it is withdrawn through the log. So a value is either in
+ * the response or still in its channel, and never lost.
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -30,7 +30,7 @@ import { resultChunks } from "../wire/responses.js";
 import { wakeForSignal } from "./sleeping-runs.js";
 
 interface PlainSelect {
-  /** Scope of its Request-Id: other routes and channels may use the same one. */
+  /** The scope of the Request-Id, because requests to other routes and channels may use the same ID. */
   readonly route: string;
   readonly cases: readonly CaseSpec[];
   readonly choice: ChoiceSpec;
@@ -38,7 +38,7 @@ interface PlainSelect {
 
 export async function sendValue(exchange: Exchange): Promise<Reply> {
   const chan = chanOf(exchange);
-  // Without a body it sends null. An empty file is a mistake: it is sent with its type.
+  // A request without a body sends null. An empty body with a content type is a mistake, such as an empty file.
   const read = exchange.req.headers["content-type"] === undefined ? bodyOf : neededBodyOf;
   const { Data } = await read(exchange, "SendBody");
   return run(exchange, {
@@ -67,7 +67,10 @@ export async function selectCases(exchange: Exchange): Promise<Reply> {
   return run(exchange, { route: "POST /select", cases, choice: Choice ?? "random" });
 }
 
-/** Whether a value has no place in the channel yet. A buffer without its owner would keep values that nobody reads. */
+/**
+ * Whether the channel must be made, because it has neither a buffer nor a receiver. It is not made if its owner is
+ * missing, because the buffer would keep values that nobody reads.
+ */
 async function isNeeded(node: Node, { chan, owner }: MakeSpec): Promise<boolean> {
   const isUsable = async (stale: boolean) => {
     const known = (await node.chan(chan, { stale, minIndex: 0 })).record?.chan;
@@ -96,6 +99,6 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   if (response.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
   if (response.result.op === "send" && response.result.chan) await wakeForSignal(api.node, response.result.chan);
   const reply = () => chunks(200, resultChunks(response.result), committed.index);
-  // A channel that is closed gives its value to all who wait.
+  // A closed channel gives its value to all waiting requests at once, so large responses are built a few at a time.
   return (response.result.data?.length ?? 0) < largeBytesMin ? reply() : api.memory.records.run(reply);
 }

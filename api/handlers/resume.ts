@@ -1,5 +1,5 @@
 /**
- * Resume paused states, one or many. A callback that is wrong can be corrected with it.
+ * Resumes paused states, one or many. The same request can correct a wrong callback.
  */
 import type { Callback, State } from "../../select/types.js";
 import type { CallbackBody } from "../../protocol/requests.js";
@@ -46,7 +46,10 @@ function isWanted({ callback, lastError, paused }: State, { URI, Error, Reason }
   return (callback?.uri ?? "").startsWith(URI ?? "") && (lastError ?? "").includes(Error ?? "");
 }
 
-/** @throws SlctError `not_ready` while a node of an older release may be a member: it would not correct the callback */
+/**
+ * @throws SlctError `not_ready` while the cluster version is too low, because some members would not correct the
+ *   callback
+ */
 async function correctionOf(
   api: Api,
   body: CallbackBody | null | undefined,

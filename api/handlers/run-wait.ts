@@ -1,6 +1,6 @@
 /**
- * `GET /run/{id}`: reads a run, and waits for it. A wait keeps only the version of the run, and clients that one write wakes share
- * one answer.
+ * `GET /run/{id}`: reads a run, and waits for it. A wait keeps only the version of the run in memory, and the clients
+ * that one write wakes share one response.
  */
 import { runStatuses } from "../../protocol/runs.js";
 import { isEnd } from "../../runs/views/summary.js";
@@ -12,15 +12,16 @@ import { afterOf, oneOf } from "../wire/query.js";
 
 const untils = [...runStatuses, "ended"] as const;
 
-/** The answer, or how far the run has come. */
+/** The response, or how far the run has come if the request must still wait. */
 type Look = Reply | { readonly version: number; readonly isPaused: boolean };
 
-/** After the wait it answers the run as it is. */
+/** When the wait times out, the response shows the run as it is. */
 export async function getRun(exchange: Exchange, service: StateApi): Promise<Reply> {
   const { api, query } = exchange;
   const { node, memory } = api;
   const id = idOf(exchange);
-  const [until, after = -1] = [oneOf(untils, query.get("until"), "until"), afterOf(query)];
+  const until = oneOf(untils, query.get("until"), "until");
+  const after = afterOf(query) ?? -1;
   const values = oneOf(["full", "none"] as const, query.get("values"), "values");
   const isForEnd = until !== undefined && (until === "ended" || until === "paused" || isEnd(until));
   const endMs = node.nowMs() + waitMsOf(exchange);

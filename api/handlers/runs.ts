@@ -60,7 +60,7 @@ export const getTimeline: RunHandler = async (exchange, service) => {
   return respond(exchange, await readTimeline(service, idOf(exchange), page));
 };
 
-/** `GET /state` checks the filters that are passed on as text. */
+/** Filters that are passed on as strings are checked later, by `GET /state`. */
 export const getRuns: RunHandler = async (exchange, service) => {
   const { query } = exchange;
   const texts = ["prefix", "type", "codeVersion", "since", "before", "chan", "order", "cursor"] as const;
@@ -201,7 +201,10 @@ export const forkRun: RunHandler = async (exchange, service) => {
   return respond(exchange, forked, { status: isChanged ? 201 : 200, isChanged });
 };
 
-/** This is a route and not a field, because a node of 0.4.0 would ignore the field and start the fork. */
+/**
+ * The preview is a route and not a field, because a node that does not know the field would ignore it and start the
+ * fork.
+ */
 export const previewForkOfRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const options = { ...forkOf(await bodyOf(exchange, "PreviewForkBody")), requestId };
@@ -222,7 +225,9 @@ export function changeByFilter(action: Action): RunHandler {
   };
 }
 
-/** To ignore a filter or a dry run there would change more than was meant. */
+/**
+ * Refuses a query. If a filter or a dry run in the query were ignored, the request would change more than was meant.
+ */
 function checkNoQuery({ req }: Exchange): void {
   if (/\?./.test(req.url ?? "")) refuse("This route takes no query. Put DryRun and all else into the body.");
 }

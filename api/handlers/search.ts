@@ -70,7 +70,7 @@ function queryOf(exchange: Exchange): StateQuery {
   });
 }
 
-/** A type is a prefix too. With both, the longer one counts. */
+/** The prefix of a list. A type is a prefix too, and if the query has both, the longer one counts. */
 function prefixOf({ api, query }: Exchange): string {
   const read = (name: string) => namePrefix(query.get(name) ?? "", name, api.rules.limits.idBytesMax);
   const prefix = read("prefix");

@@ -46,6 +46,6 @@ export async function postToSession({ api, res, params }: Exchange): Promise<Rep
   if (owner !== api.node.id) await api.relay.pass(res.req, { owner, session });
   else if (api.sessions) await api.sessions.post(session, res.req);
   else throw noSession();
-  // The log has the changes that the host makes with the token.
+  // The request counts as unchanged, because the audit log already has the changes that the host makes with the token.
   return { status: 204, body: "", headers: { "Slct-Index": String(api.node.appliedIndex) }, changed: false };
 }

@@ -1,8 +1,8 @@
 /**
  * Wakes a run that does not listen to a signal, if new code would move it. That code may have added the signal to its select.
  *
- * The node reads only its own records for this, so a signal costs no further request, and a further write only before a move.
- * The signal is stored in any case, so a write does not fail if this does.
+ * The node reads only its own records for this. So a signal costs no further request, and a further write only before a
+ * move. The signal is stored in any case, so the sender's write succeeds even if the waking fails.
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -24,7 +24,7 @@ export function signalledBy(command: PutCommand | PatchCommand): string[] {
   return [...sent, ...(command.make ?? [])].map(({ chan }) => chan);
 }
 
-/** Call it after a send to `chan` was applied. */
+/** Call this after a send to `chan` was applied. */
 export async function wakeForSignal(node: Node, chan: string): Promise<void> {
   const id = ownerOf(chan);
   if (id === undefined || !isInboxOf(id, chan) || !has(node.clusterVersion, "atomicChanges")) return;

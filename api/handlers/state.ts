@@ -1,5 +1,5 @@
 /**
- * `/state/{id}`: create, put back, patch, read and delete states.
+ * `/state/{id}`: create, commit, patch, read and delete states.
  */
 import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type ResponseOf, type Until } from "../../select/outcome.js";
@@ -50,7 +50,10 @@ export async function putState(exchange: Exchange): Promise<Reply> {
 /** Bytes that a request needs besides an event, to start the run of its window. */
 const windowBytes = 4096;
 
-/** Without a store, no worker could pass on an event that fills a request, and all later events of its key would wait. */
+/**
+ * Refuses an event that fills a request if there is no store for large values. No worker could pass that event on, and
+ * all later events of its key would wait.
+ */
 function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
   const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
   if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
@@ -92,7 +95,7 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Prom
   return reply;
 }
 
-/** The state, if it was handed out during the wait; otherwise what was stored. */
+/** The response has the state if it was delivered during the wait, and otherwise says what was stored. */
 function putReply(
   command: PutCommand | PatchCommand,
   { answer: response, repeated }: Acceptance<ResponseOf<PutCommand | PatchCommand>>,
@@ -111,7 +114,7 @@ function putReply(
 
 // ---------------------------------------------------------------------------------------------------------- reading
 
-/** A wait keeps nothing of the state, and clients that one write wakes share one answer. */
+/** A wait keeps nothing of the state in memory, and the clients that one write wakes share one response. */
 export async function getState(exchange: Exchange): Promise<Reply> {
   const { api, req, query, inner } = exchange;
   const { node, memory } = api;
@@ -147,7 +150,10 @@ async function stateReply(exchange: Exchange, id: string, until: Until | undefin
   return chunks(200, stateChunks(lightened(exchange, state), record.data, query.get("holder") === "true"), index, tag);
 }
 
-/** Clients that wait for `done` may compare it with the status, and would ask again at once. */
+/**
+ * Shows a failed state as done to a client that waits for `done`. It may compare the status, and would ask again at
+ * once.
+ */
 function asDone(state: State): State {
   return state.status === "failed" ? { ...state, status: "done" } : state;
 }

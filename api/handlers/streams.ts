@@ -1,7 +1,7 @@
 /**
  * `/run/{id}/stream/{name}`: what the steps of a run publish, as JSON pages or as server-sent events.
  *
- * It reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
+ * The handler reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
  */
 import type { Restore } from "../../select/restore.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -19,7 +19,7 @@ import { filterOf, wholeOf } from "../wire/query.js";
 import { refuse } from "../wire/values.js";
 
 interface Position extends Range {
-  /** Undefined: the run that has the ID now. */
+  /** The mark of the run. Undefined means the run that has the ID now. */
   readonly run: string | undefined;
 }
 
@@ -41,7 +41,7 @@ interface Progress {
 interface Page extends Pick<StreamOut, "Run" | "Next" | "Ended"> {
   readonly body: Buffer;
   readonly hasNews: boolean;
-  /** Of the state, before the page was read. */
+  /** The version that the state had before the page was read. */
   readonly version: number;
 }
 
@@ -86,7 +86,7 @@ function positionOf({ req, query }: Exchange): Position & { readonly hasSeenEnd:
   return { run: filterOf(query, "run"), from: Number(from), limit, hasSeenEnd: false };
 }
 
-/** Ends with the run, or when the client leaves or the node stops. */
+/** Sends pages until the run ends, the client leaves or the node stops. */
 async function follow(reader: Reader, first: Position): Promise<void> {
   const { heartbeatMs } = reader.exchange.api;
   let position = await sendPage(reader, first, 0);
@@ -101,14 +101,14 @@ async function sendPage(reader: Reader, position: Position, waitMs: number): Pro
   const { body, hasNews, Run, Next, Ended } = await awaitPage(reader, position, waitMs);
   if (!hasNews && waitMs > 0) {
     if (node.nowMs() - sinceMs < waitMs / 2) return undefined;
-    // A node that is cut off from the others would stay silent for ever.
+    // The node checks that it still reaches the leader, or a node that is cut off would stay silent for ever.
     await freshen(exchange);
   }
   await writeEvents(exchange, body, signal);
   return Ended ? undefined : { run: Run, from: Next, limit: position.limit };
 }
 
-/** After the wait the page is empty. @throws SlctError `not_found` */
+/** Waits for a page with news. After a timeout the page is empty. @throws SlctError `not_found` */
 async function awaitPage(reader: Reader, position: Position, waitMs: number): Promise<Page> {
   const { exchange, id, signal } = reader;
   const { node } = exchange.api;
@@ -118,7 +118,8 @@ async function awaitPage(reader: Reader, position: Position, waitMs: number): Pr
     const leftMs = endMs - node.nowMs();
     // A wait that brings no change is over, or was cut short: its client has left, or the node stops.
     if (page.hasNews || leftMs <= 0 || page.version === before) return page;
-    [run, before] = [page.Run, page.version];
+    run = page.Run;
+    before = page.version;
     await node.watch(id, { after: before }, { waitMs: leftMs, signal });
   }
 }
@@ -175,7 +176,7 @@ function restoredText(id: string): string {
   return `${cause} Drop them, and read the stream from the beginning.`;
 }
 
-/** The ID of an event is the run, and the offset at which a reader goes on. */
+/** The ID of an event consists of the run and the offset at which a reader continues. */
 function eventsOf(page: StreamOut): string {
   const { Run, Values, Batches = [], Next, Ended } = page;
   const event = (one: { readonly Offset: number }) => `id: ${Run}:${one.Offset + 1}\ndata: ${JSON.stringify(one)}\n\n`;

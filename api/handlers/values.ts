@@ -5,11 +5,11 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream/promises";
 import type { ValueStore } from "../../cluster/node.js";
-import { encodedMark } from "../../protocol/encoded-values.js";
 import { SlctError } from "../../protocol/errors.js";
 import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
 import { isNamespace } from "../../protocol/names.js";
 import { checkWithin } from "../access/rights.js";
+import { refuseEncodedMark } from "../earlier/values.js";
 import { json, standingHeaders, type Api, type Exchange, type Reply } from "../exchange.js";
 import { liftReceiveTimeout } from "../http/http-server.js";
 import { HttpRefusal } from "../problem.js";
@@ -31,7 +31,8 @@ export function getValueStore({ api }: Exchange): Reply {
 
 export async function putValue(exchange: Exchange): Promise<Reply> {
   const { api, caller, params, query, res } = exchange;
-  const [sha256 = "", namespace = ""] = [params["key"], query.get("namespace")];
+  const sha256 = params["key"] ?? "";
+  const namespace = query.get("namespace") ?? "";
   if (!/^[0-9a-f]{64}$/.test(sha256))
     throw new SlctError("bad_id", "The path must end with the SHA-256 of the body, as 64 lower-case hex digits.");
   if (namespace !== "" && !isNamespace(namespace))
@@ -47,12 +48,15 @@ export async function putValue(exchange: Exchange): Promise<Reply> {
   return json(201, { Key } satisfies ValueKeyOut, api.node.appliedIndex);
 }
 
-/** The last chunk follows only when the hash is right, so a store never has the whole of a wrong body. */
+/**
+ * Yields the body, but holds back its last chunk until the hash is right. So a store never has the whole of a wrong
+ * body.
+ */
 async function* checkedBody(req: IncomingMessage, sha256: string, life: AbortController): AsyncGenerator<Buffer> {
   const hash = createHash("sha256");
   let last: Buffer | undefined;
   try {
-    // If the store fails, the connection must stay open for the answer.
+    // If the store fails, the connection must stay open for the response.
     for await (const chunk of req.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       hash.update(chunk);
       if (last !== undefined) yield last;
@@ -70,9 +74,7 @@ async function* checkedBody(req: IncomingMessage, sha256: string, life: AbortCon
 
 export async function getValue(exchange: Exchange): Promise<undefined> {
   const { api, caller, params, req, res } = exchange;
-  // After this status a worker of 0.4.0 releases the run, and its log has the message.
-  if (params["key"] === encodedMark)
-    throw new SlctError("not_found", "This value is encoded, and is in no store. Upgrade the program that reads it.");
+  refuseEncodedMark(params["key"]);
   const key = parseKey(params["key"] ?? "");
   if (key === undefined)
     throw new SlctError("bad_id", "This is not the key of a large value. A reference has its key in $slct.");

@@ -1,6 +1,7 @@
 /**
- * How many connections the server has, and what it answers on those beyond the limit: probes as always, all else 503 `overloaded`. A
- * monitor that is cut off would take a busy node for a dead one, and have it restarted. Likewise, the node would take a worker for dead.
+ * Limits the connections of the server. On a connection beyond the limit, probes are served as always, and all other
+ * requests get 503 `overloaded`. A monitor that is cut off would take a busy node for a dead one, and have it
+ * restarted. Worker heartbeats count as probes, or the node would take a worker for dead.
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
@@ -12,34 +13,36 @@ export interface ConnectionLimits {
   readonly connectionsMax: number;
   /** An idle connection is closed after this time. */
   readonly keepAliveMs: number;
-  /** Connections beyond `connectionsMax`. Each has one request. What comes beyond them is closed at once. */
+  /**
+   * The connections beyond `connectionsMax`, which may make one request each. Further connections are closed at once.
+   */
   readonly spareConnectionsMax: number;
 }
 
 const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz", "/metrics", "/pulse"]);
 
-/** How often room is made, at most. */
+/** The server closes idle connections to make room at most this often. */
 const sweepMs = 1000;
 
 export class Connections {
   readonly #server: Server;
   readonly #limits: ConnectionLimits;
   #sweptMs = -Infinity;
-  /** Without the spare ones. */
+  /** The open connections, without the spare ones. */
   #count = 0;
-  /** Of HTTPS: all connections, also those whose handshake is not complete. */
+  /** With HTTPS, the number of all connections, including those whose handshake is not complete. */
   #belowTls = 0;
   readonly #spare = new Set<Socket>();
-  /** Idle before their first request. */
+  /** The connections that are idle before their first request. */
   readonly #unused = new Set<Socket>();
-  /** Node no longer closes these by itself. */
+  /** The upgraded connections, which Node.js no longer closes by itself. */
   readonly #upgraded = new Set<Upgraded>();
 
   constructor(server: Server, limits: ConnectionLimits) {
     this.#server = server;
     this.#limits = limits;
     const closeIdle = server.closeIdleConnections.bind(server);
-    // For Node a connection is idle only after a request.
+    // For Node.js, a connection is idle only after a request, so the unused and the upgraded ones are closed here.
     server.closeIdleConnections = () => {
       for (const socket of this.#unused) if (socket.bytesRead === 0) socket.destroy();
       for (const one of this.#upgraded) if (one.isIdle) one.close();
@@ -51,13 +54,13 @@ export class Connections {
       closeAll();
     };
     const isSecure = "setSecureContext" in server;
-    // Of HTTPS the socket below the encryption is not the one that requests have.
+    // With HTTPS, requests have the encrypted socket, and not the one of the event `connection`.
     server.on(isSecure ? "secureConnection" : "connection", (socket: Socket) => this.#open(socket));
     if (isSecure) server.on("connection", (socket: Socket) => this.#openBelowTls(socket));
   }
 
   /**
-   * Whether the connection may go on after this request.
+   * Whether the connection may stay open after this request.
    * @throws SlctError `overloaded`
    */
   admit({ socket, url }: IncomingMessage): boolean {
@@ -75,8 +78,9 @@ export class Connections {
   }
 
   /**
-   * Node has waited long enough for a request. If nothing came at all, the client has opened the connection ahead: then it is
-   * idle, and stays as long as others. Returns false if it is not.
+   * Handles a connection on which Node.js has waited too long for a request. If nothing came at all, the client has
+   * opened the connection ahead of need. It then counts as idle, and stays as long as other idle connections.
+   * @returns false if the connection does not stay
    */
   keepUnused(socket: Socket): boolean {
     if (socket.bytesRead > 0 || this.#spare.has(socket)) return false;

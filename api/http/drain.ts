@@ -1,8 +1,8 @@
 /**
  * Connection draining: before a server stops, balancers and clients learn of it.
  *
- * From then on `/readyz` answers 503, so a balancer sends no more requests, and every answer has `Connection: close`, so a client opens
- * its next connection elsewhere. Requests are served as before.
+ * From then on `/readyz` responds with 503, so a balancer sends no more requests. Every response has `Connection:
+ * close`, so a client opens its next connection elsewhere. Requests are still served.
  */
 export class Drain {
   #begun = false;
@@ -13,12 +13,12 @@ export class Drain {
     return this.#begun;
   }
 
-  /** `/readyz` said that the node is ready. */
+  /** Notes that `/readyz` has said that the node is ready. */
   onReady(): void {
     this.#asked = [performance.now(), this.#asked[0]];
   }
 
-  /** Returns whether a balancer watches this server: something that asks again and again whether it is ready. */
+  /** Begins to drain. @returns whether a balancer watches this server, which shows in repeated requests to `/readyz` */
   begin(): boolean {
     this.#begun = true;
     return performance.now() - this.#asked[1] < watchedMs;

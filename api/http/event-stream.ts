@@ -1,5 +1,5 @@
 /**
- * Writes an answer as server-sent events, in the WHATWG event-stream format.
+ * Writes a response as server-sent events, in the WHATWG event-stream format.
  */
 import { once } from "node:events";
 import { standingHeaders, type Exchange } from "../exchange.js";
@@ -9,7 +9,7 @@ export function wantsEvents({ req }: Exchange): boolean {
   return req.method !== "HEAD" && (req.headers.accept?.includes("text/event-stream") ?? false);
 }
 
-/** Of any answer that is sent piece by piece. */
+/** The headers of any response that is sent piece by piece. */
 export function streamHeaders({ api }: Exchange, type: string) {
   return Object.assign(unbufferedHeaders(type), standingHeaders(api.node));
 }
@@ -38,7 +38,7 @@ export async function writeEvents({ api, res }: Exchange, text: Buffer | string,
   await once(res, "drain", { signal });
 }
 
-/** Without the blank line that ends the event. */
+/** An error as an event, without the blank line that ends the event. */
 export function errorText(error: unknown): string {
   return `event: error\ndata: ${JSON.stringify(toProblem(error))}\n`;
 }

@@ -16,7 +16,7 @@ import { connectionPath, connectionProtocol } from "../../protocol/connection.js
 import { Connections, type ConnectionLimits } from "./connections.js";
 import { standingHeaders, type Standing } from "../exchange.js";
 import { checkDeclared } from "../wire/body.js";
-import { HttpRefusal, problemBody, retryAfterSeconds, toProblem } from "../problem.js";
+import { errorHeaders, HttpRefusal, problemBody, toProblem } from "../problem.js";
 import type { ApiLimits } from "../rules.js";
 import { Stalls } from "./stalls.js";
 import type { Upgraded, UpgradeOptions } from "./upgraded.js";
@@ -27,7 +27,7 @@ export interface HttpOptions extends Omit<ConnectionLimits, "keepAliveMs"> {
   /** How often Node checks the timeouts of headers and requests. */
   readonly checkingIntervalMs: number;
   readonly requestsPerSocketMax: number;
-  /** A client that is refused while it still sends gets this much time to read the answer. */
+  /** A client that is refused while it still sends gets this much time to read the response. */
   readonly lingerMs: number;
 }
 
@@ -67,7 +67,7 @@ export function hardenedServer(app: Express, options: Hardening): Server {
       connectionsCheckingInterval: options.checkingIntervalMs,
       keepAliveTimeout: limits.keepAliveMs,
       maxHeaderSize: limits.headerBytesMax,
-      // checkForm refuses it with a problem document; Node's own answer has no body.
+      // `checkForm` refuses such a request with a problem document. The response of Node.js would have no body.
       requireHostHeader: false,
       insecureHTTPParser: false,
     },
@@ -99,7 +99,7 @@ export function hardenedServer(app: Express, options: Hardening): Server {
         if (early.length > 0 || !connections.admit(req)) throw noUpgrade;
         connections.addUpgraded(socket, upgrade(req, { ...options, stalls }));
       } catch {
-        // A single request gets the exact reason.
+        // The client now sends single requests, and learns the exact reason from the first one.
         refuseSocket(socket, noUpgrade, node);
       }
     });
@@ -124,8 +124,8 @@ export function hardenedServer(app: Express, options: Hardening): Server {
 const uploads = new WeakMap<Socket, IncomingMessage>();
 
 /**
- * The body of this request may take longer than `receiveTimeoutMs`. The caller sets other limits, and answers only with a
- * status that closes the connection unless it has read the whole body.
+ * Lets the body of this request take longer than `receiveTimeoutMs`. The caller must set other limits. Unless it has
+ * read the whole body, it may respond only with a status that closes the connection.
  */
 export function liftReceiveTimeout(req: IncomingMessage): void {
   uploads.set(req.socket, req);
@@ -133,7 +133,7 @@ export function liftReceiveTimeout(req: IncomingMessage): void {
 
 function newServer(options: ServerOptions, onRequest: RequestListener, secure: TlsOptions | undefined): Server {
   if (secure === undefined) return createServer(options, onRequest);
-  // It has all that a server for HTTP has.
+  // A server for HTTPS has all the methods that a server for HTTP has.
   return createSecureServer({ ...options, ...secure }, onRequest);
 }
 
@@ -146,7 +146,10 @@ function presetClasses(app: Express): Pick<ServerOptions, "IncomingMessage" | "S
   class ApiRequest extends IncomingMessage {
     declare asksForUpgrade: boolean | null;
 
-    /** Node.js takes a request from the routes if this is true. One that only offers another protocol, such as h2c, must stay. */
+    /**
+     * If this is true, Node.js does not pass the request to the routes. A request that only offers another protocol,
+     * such as h2c, must still reach them.
+     */
     get upgrade(): boolean {
       if (this.asksForUpgrade !== true) return false;
       return this.method === "CONNECT" || (this.url === connectionPath && this.headers.upgrade === connectionProtocol);
@@ -193,7 +196,7 @@ interface ErrorResponse {
   readonly res: ServerResponse;
   readonly error: unknown;
   readonly node?: Standing | undefined;
-  /** Close the connection after the answer. */
+  /** Close the connection after the response. */
   readonly close?: boolean;
   readonly lingerMs?: number;
 }
@@ -202,8 +205,8 @@ interface ErrorResponse {
 const refusedUnread: ReadonlySet<number> = new Set([413, 415, 503]);
 
 /**
- * Writes the problem document. A client that is still sending its body may go on for a moment, so that it reads the
- * answer.
+ * Writes the problem document. A client that is still sending its body may continue for a moment, so that it reads the
+ * response.
  */
 export function sendError(response: ErrorResponse): void {
   const { req, res, error, node, lingerMs = defaultHttpOptions.lingerMs } = response;
@@ -217,12 +220,11 @@ export function sendError(response: ErrorResponse): void {
     "X-Content-Type-Options": "nosniff",
     "Cache-Control": "no-store",
     ...standingHeaders(node),
-    ...(problem.status === 503 && { "Retry-After": String(retryAfterSeconds) }),
-    ...(error instanceof HttpRefusal && error.headers),
+    ...errorHeaders(error, problem),
     ...((response.close === true || sending) && { Connection: "close" }),
   });
   if (!sending) return void res.end(body);
-  // Closing a connection with unread bytes resets it, and the client would not see the answer.
+  // Closing a connection with unread bytes resets it, and the client would not see the response.
   res.write(body);
   const timer = setTimeout(end, lingerMs);
   req.once("close", end).once("end", end).resume();
@@ -233,9 +235,9 @@ export function sendError(response: ErrorResponse): void {
 }
 
 /**
- * Answers a request that Node could not parse, directly on the socket. If an earlier request on this connection
- * still waits for its answer, the client would take this for it: then the connection is only closed. So it is after an error
- * of TCP or TLS, such as a late handshake, which says nothing about the request.
+ * Responds to a request that Node.js could not parse, directly on the socket. If an earlier request on this connection
+ * still waits, the client would take this response for that one, so the connection is only closed. It is also only
+ * closed after an error of TCP or TLS, such as a late handshake, which says nothing about the request.
  */
 function onClientError(error: Error & { code?: string }, socket: Socket, node: Standing | undefined): void {
   // `_httpMessage` is the response in progress, if any. Node's default handler checks it for the same reason.

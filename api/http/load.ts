@@ -3,7 +3,7 @@
  */
 import { performance, type EventLoopUtilization } from "node:perf_hooks";
 
-/** The share of the time that the event loop may work. */
+/** The node counts as busy if its event loop works for at least this share of the time. */
 const busyMin = 0.75;
 const sampleMsMin = 1000;
 
@@ -11,11 +11,14 @@ export class Load {
   #last: EventLoopUtilization = performance.eventLoopUtilization();
   #isBusy = false;
 
-  /** For the time since an earlier call, which is at least a second. */
+  /** The result describes the last complete sample, which lasts at least a second. */
   isBusy(): boolean {
     const now = performance.eventLoopUtilization();
     const { idle, active, utilization } = performance.eventLoopUtilization(now, this.#last);
-    if (idle + active >= sampleMsMin) [this.#last, this.#isBusy] = [now, utilization >= busyMin];
+    if (idle + active >= sampleMsMin) {
+      this.#last = now;
+      this.#isBusy = utilization >= busyMin;
+    }
     return this.#isBusy;
   }
 }

@@ -8,15 +8,15 @@
 import type { IncomingMessage, Server } from "node:http";
 
 const beatMs = 250;
-/** Clients of the SDK have more patience than this. */
+/** A shorter pause is no stall, because clients of the SDK wait longer than this before they leave. */
 const stallMsMin = 750;
 /** Time to accept and read the connections that have queued up. */
 const aftermathMs = 10_000;
-/** They take something for the client, or say that it is alive. */
+/** These requests take something for the client, or say that the client is alive. */
 const needClient = /\/(poll|recv|select|pulse|batch\/lines)(\?|$)/;
 
 export class Stalls {
-  /** Undefined while the server has no port. One in memory must not depend on real time. */
+  /** Undefined while the server has no port, because a server in memory must not depend on real time. */
   #beatAtMs: number | undefined;
   #endedAtMs = -Infinity;
 
@@ -28,7 +28,10 @@ export class Stalls {
     });
   }
 
-  /** Calls `serve`, unless the client has left and the request needs it or can have been repeated. */
+  /**
+   * Calls `serve`, unless the client has left, and the request either needs the client or may have been repeated
+   * elsewhere.
+   */
   unlessAbandoned(
     { url = "", headers, socket }: Pick<IncomingMessage, "url" | "headers" | "socket">,
     serve: () => void,

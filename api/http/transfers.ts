@@ -10,11 +10,11 @@ import { SlctError } from "../../protocol/errors.js";
 import type { ApiMetrics } from "../metrics.js";
 
 export interface TransferLimits {
-  /** Of one node at a time. Each keeps a few chunks in memory. */
+  /** The transfers of one node at a time. Each keeps a few chunks in memory. */
   readonly transfersMax: number;
   /** The connection is closed when no byte has moved for so long. */
   readonly silenceMsMax: number;
-  /** It is also closed after this time, even if bytes move. */
+  /** The connection is also closed after this time, even if bytes move. */
   readonly transferMsMax: number;
 }
 
@@ -30,7 +30,7 @@ export class Transfers {
   readonly #limits: TransferLimits;
   readonly #logger: Logger;
   readonly #metrics: ApiMetrics;
-  /** A full store still answers downloads, so each direction fails and recovers by itself. */
+  /** A full store still serves downloads, so each direction fails and recovers by itself. */
   readonly #failing = new Set<Direction>();
   #count = 0;
 

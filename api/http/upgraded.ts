@@ -1,6 +1,7 @@
 /**
- * Serves upgraded connections: docs/decisions/048-upgraded-connections.md. One has one request at a time, as a connection of
- * HTTP/1.1 has, and its end withdraws that request. Each goes through the handler of its route (inner.ts).
+ * Serves upgraded connections (docs/decisions/048-upgraded-connections.md). Such a connection has one request at a
+ * time, like one of HTTP/1.1, and its end withdraws that request. Each request goes through the handler of its route
+ * (inner.ts).
  */
 import { ServerResponse, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -9,7 +10,7 @@ import type { Message, RequestHead, ResponseHead } from "../../protocol/connecti
 import { apiFor, withBuffer, type Api, type Reply } from "../exchange.js";
 import { openInner, readPath, type InnerRoutes } from "../inner.js";
 import { audit, report } from "../log.js";
-import { HttpRefusal, problemBody, retryAfterSeconds, toProblem } from "../problem.js";
+import { errorHeaders, problemBody, toProblem } from "../problem.js";
 import { restoreHeader } from "../restored.js";
 import type { Stalls } from "./stalls.js";
 import { refuse } from "../wire/values.js";
@@ -26,20 +27,20 @@ export class Upgraded {
   readonly #options: UpgradeOptions;
   /** The request for the upgrade. Its token is checked again for each message. */
   readonly #req: IncomingMessage;
-  /** Handlers write nothing to the response of an inner request. */
+  /** A response that is never sent. Handlers need one, but write nothing to it for an inner request. */
   readonly #res: ServerResponse;
   readonly #socket: Socket;
   readonly #reader: MessageReader;
   readonly #closed = new AbortController();
   #isServing = false;
   #requests = 0;
-  /** When it became idle, or when the message began that it is receiving. */
+  /** When the connection became idle, or when the message that it is receiving began. */
   #sinceMs = performance.now();
 
-  /** Answers the request for the upgrade. @throws an error if this client has to send single requests */
+  /** Accepts the request for the upgrade. @throws an error if this client has to send single requests */
   constructor(api: Api, routes: InnerRoutes, req: IncomingMessage, options: UpgradeOptions) {
     const stranger = api.pages.check(req, true);
-    const caller = api.access.callerOf(req, "pulse", false);
+    const caller = api.access.callerOf(req, "heartbeat", false);
     if (api.drain.begun || (stranger !== undefined && caller === undefined)) refuse("No upgrade is possible.");
     const { bodyBytesMax, keepAliveMs } = api.rules.limits;
     const { socket } = req;
@@ -96,7 +97,7 @@ export class Upgraded {
     this.#options.stalls.unlessAbandoned(asked, () => void this.#serve(head, body));
   }
 
-  /** Never rejects. */
+  /** Serves one request. An error becomes its response, so the promise never rejects. */
   async #serve([, method, url, requestId, ifVersion, worker]: RequestHead, bytes: Uint8Array): Promise<void> {
     const api = this.#api;
     const startedMs = performance.now();
@@ -174,9 +175,6 @@ function isRequestHead(head: readonly unknown[]): head is RequestHead {
 
 function problemReply(error: unknown, url: string): Reply {
   const problem = toProblem(error, url.split("?", 1)[0]);
-  const headers = {
-    ...(problem.status === 503 && { "Retry-After": String(retryAfterSeconds) }),
-    ...(error instanceof HttpRefusal && error.headers),
-  };
+  const headers = errorHeaders(error, problem);
   return { status: problem.status, body: problemBody(error, problem), headers, type: "application/problem+json" };
 }

@@ -1,20 +1,20 @@
 /**
- * Lets a few reads at a time make their answers. One write can wake thousands of waiting requests, and without a lane each of them
- * would have its copy of the data before the first one is sent.
+ * Lets only a few reads at a time build their responses. One write can wake thousands of waiting requests, and without
+ * a lane each of them would have its copy of the data before the first one is sent.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** After answers of this size, others get a turn. Meanwhile the answers are sent, or dropped. */
+/** After responses of this size, the lane lets the event loop run. Meanwhile the responses are sent, or dropped. */
 const bytesPerTurn = 256 * 1024;
 
 export class Lane {
-  /** Those that wait, in two stacks: a long array is slow to shift. */
+  /** The reads that wait, in two stacks, because a long array is slow to shift. */
   #next: (() => void)[] = [];
   #later: (() => void)[] = [];
   #free: number;
   #bytes = 0;
 
-  /** @param width reads at a time */
+  /** @param width how many reads may run at a time */
   constructor(width: number) {
     this.#free = width;
   }
@@ -40,7 +40,11 @@ export class Lane {
   }
 
   #leave(): void {
-    if (this.#next.length === 0) [this.#next, this.#later] = [this.#later.reverse(), this.#next];
+    if (this.#next.length === 0) {
+      const empty = this.#next;
+      this.#next = this.#later.reverse();
+      this.#later = empty;
+    }
     const enter = this.#next.pop();
     if (enter) enter();
     else this.#free += 1;

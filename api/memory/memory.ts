@@ -9,13 +9,15 @@ import { Room } from "./room.js";
 import { Unsent } from "./unsent.js";
 
 export interface MemoryLimits {
-  /** Of the heap, for what the routes for runs parse. One request may reserve as much again. */
+  /**
+   * The bytes of the heap that the routes for runs may use for what they parse. One request may reserve as much again.
+   */
   readonly roomBytesMax: number;
-  /** A request waits so long for its place there. */
+  /** A request waits this long for memory in that room. */
   readonly roomWaitMsMax: number;
-  /** Of answers that clients have not read. They are not on the heap. */
+  /** The bytes of responses that clients have not read yet. They are not on the heap. */
   readonly unsentBytesMax: number;
-  /** A client that reads nothing of a large answer for so long loses its connection. */
+  /** A client that reads nothing of a large response for this long loses its connection. */
   readonly unsentIdleMsMax: number;
 }
 
@@ -27,14 +29,14 @@ export function defaultMemoryLimits(): MemoryLimits {
 export class Memory {
   readonly room: Room;
   readonly unsent: Unsent;
-  /** For reads of one record, which take no time. */
+  /** The lane for reads of one record, which take no time. */
   readonly records = new Lane(2);
-  /** For lists, which wait for the disk. */
+  /** The lane for lists, which wait for the disk. */
   readonly lists = new Lane(4);
-  /** For pages of streams, which read many records. */
+  /** The lane for pages of streams, which read many records. */
   readonly streams = new Lane(2);
   readonly indexes: JournalIndexes = new Map();
-  /** By the node as one token sees it. */
+  /** The reads that are under way, separately for each token's view of the node. */
   readonly #reading = new WeakMap<Node, Map<string, Promise<unknown>>>();
 
   constructor(limits: MemoryLimits) {
@@ -43,8 +45,8 @@ export class Memory {
   }
 
   /**
-   * Requests of one token that ask the same at the same index of the log share one read and its answer.
-   * @param question all that the answer depends on
+   * Lets the requests of one token that ask the same at the same log index share one read and its response.
+   * @param question everything that the response depends on
    */
   shared<T>(node: Node, question: readonly unknown[], read: () => Promise<T>): Promise<T> {
     const reading = this.#reading.get(node) ?? new Map<string, Promise<unknown>>();

@@ -1,19 +1,20 @@
 /**
  * The part of the heap for the routes for runs. They parse the JSON of users, which the other routes only copy.
  *
- * A request claims memory before it parses a body or an answer, and waits while the room is full. The oldest claim never
- * waits, so requests that need more cannot block each other. The heap therefore holds at most the room and that one request.
+ * A request claims memory before it parses a body or a response, and waits while the room is full. The oldest claim
+ * never waits, so requests that need more cannot block each other. The heap therefore holds at most the room and that
+ * one request.
  */
 import { SlctError } from "../../protocol/errors.js";
 
 /** A request that needs less never waits. So probes, signals and heartbeats of small runs pass a full room. */
 const freeBytesMax = 16 * 1024;
-/** A request keeps a few answers at a time, however many it reads: the run, a page, and what it writes. */
+/** However many responses a request reads, it keeps only a few at a time: the run, a page, and what it writes. */
 const keptResponsesMax = 4;
 
 interface Waiter {
   readonly claim: Claim;
-  /** Adds the memory to the claim, and lets its request go on. */
+  /** Adds the memory to the claim, and lets its request continue. */
   readonly grant: () => void;
 }
 
@@ -72,7 +73,7 @@ export class Claim {
   /** The request has done a part of its work, so it waits for memory as long as it takes. */
   hasBegun = false;
   readonly #room: Room;
-  /** By the ID of a run. */
+  /** The reserved bytes, by the ID of a run. */
   readonly #reserved = new Map<string, number>();
   #reservedBytes = 0;
   #parsed = { sum: 0, largest: 0 };
@@ -101,7 +102,10 @@ export class Claim {
     else await this.#room.wait(this, take, { mayRefuse: !this.hasBegun });
   }
 
-  /** As `Service.reserve`. The memory is in use already, and the request stops until there is room for more. */
+  /**
+   * Implements `StateApi.reserve`. The memory is in use already, so the request only waits until there is room for
+   * more.
+   */
   async reserve(id: string, bytes: number): Promise<void> {
     const more = bytes - (this.#reserved.get(id) ?? 0);
     if (more > 0 && this.#reservedBytes + more > this.#room.bytesMax) {
@@ -122,13 +126,13 @@ export class Claim {
     else await this.#room.wait(this, take, { mayRefuse: !this.hasBegun });
   }
 
-  /** The request keeps nothing of what it has parsed. */
+  /** Call this when the request keeps nothing of what it has parsed. */
   clear(): void {
     this.#parsed = { sum: 0, largest: 0 };
     this.#update();
   }
 
-  /** The request is answered. Reads that it has left behind claim nothing. */
+  /** Call this when the request has its response. Reads that it has left behind then claim nothing. */
   end(): void {
     this.#isOver = true;
     this.#update();
@@ -146,7 +150,7 @@ export class Claim {
 
 /** Memory of a character, of a value that follows a comma, and of an object or a list. */
 const cost = { character: 2, value: 16, container: 48 } as const;
-/** It looks at one of so many characters. To look at all takes longer than to parse them. */
+/** The estimate looks at one in this many characters, because looking at all of them takes longer than parsing them. */
 const stride = 31;
 const [comma, brace, bracket] = Buffer.from(",{[");
 

@@ -1,10 +1,10 @@
 /**
- * Counts the large answers that clients have not read yet. Clients that get the same bytes count once.
+ * Counts the large responses that clients have not read yet. Clients that get the same bytes count once.
  */
 import type { Writable } from "node:stream";
 import { SlctError } from "../../protocol/errors.js";
 
-/** The kernel takes a smaller answer at once. */
+/** The kernel takes a smaller response at once. */
 export const largeBytesMin = 64 * 1024;
 
 /** A response, or an upgraded connection. */
@@ -23,10 +23,13 @@ export class Unsent {
     this.#idleMsMax = idleMsMax;
   }
 
-  /** For an answer that the client can ask for again. @throws SlctError `overloaded` */
+  /**
+   * Refuses a large response while too many are unsent. Use it only if the client can ask again.
+   * @throws SlctError `overloaded`
+   */
   check(body: Buffer | string): void {
     if (body.length < largeBytesMin || this.#bytes < this.#bytesMax || this.#readers.has(body as Buffer)) return;
-    throw new SlctError("overloaded", "Clients of this node have too many large answers to read. Ask again.");
+    throw new SlctError("overloaded", "Clients of this node have too many large responses to read. Ask again.");
   }
 
   /** Counts a body until `res` is closed or has the event `until`. */
@@ -36,7 +39,7 @@ export class Unsent {
     const close = () => void res.destroy();
     const end = () => {
       res.off(until, end).off("close", end).off("timeout", close);
-      // After an answer, the server sets the timeout of the idle connection itself.
+      // After a whole response, the server sets the timeout of the idle connection itself.
       if (until === "drain") res.setTimeout(0);
       this.#count(body, -1);
     };

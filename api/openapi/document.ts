@@ -2,6 +2,7 @@
  * Builds /openapi.json (OpenAPI 3.1) from the schemas of api/schemas/bodies.ts and response-schemas.ts and the table of routes.
  */
 import type { ErrorCode } from "../../protocol/errors.js";
+import { present } from "../../protocol/frozen/present.js";
 import { responseSchemas } from "./response-schemas.js";
 import { examples } from "./examples.js";
 import { routeDocs } from "./routes.js";
@@ -10,7 +11,7 @@ import { problems } from "../error-table.js";
 import { bodySchemas } from "../schemas/bodies.js";
 import { parameters, index } from "./parameters.js";
 
-/** By the beginning of the path. */
+/** The tag of a route, by the first part of its path. */
 const tags: Readonly<Record<string, string>> = {
   run: "Runs",
   state: "States",
@@ -57,7 +58,7 @@ export function openapiDocument(): object {
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: "/", description: "The node that serves this document. You can use any other node too." }],
-    // There is none.
+    // The document declares no security scheme.
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
@@ -71,16 +72,18 @@ function operation(method: string, path: string, doc: RouteDoc): object {
     operationId: `${method.toLowerCase()}${path.replace(/[{}]/g, "").replace(/[/.](\w)/g, (_, c: string) => c.toUpperCase())}`,
     summary: doc.summary,
     tags: [tagOf(path)],
-    ...(given.length > 0 && { parameters: given }),
-    ...(doc.body !== undefined && {
-      requestBody: {
-        required: doc.bodyRequired === true,
-        content: content("application/json", doc.body, examples[doc.body]),
-      },
-    }),
-    ...(doc.takesBytes && { requestBody: { required: true, content: content(bytesType, "ValueBytes") } }),
-    responses: { ...responds(doc), ...errorResponses([...(doc.errors ?? []), ...pathErrors(path), ...everywhere]) },
+    ...present({ parameters: given.length > 0 ? given : undefined, requestBody: requestBodyOf(doc) }),
+    responses: {
+      ...successResponses(doc),
+      ...errorResponses([...(doc.errors ?? []), ...pathErrors(path), ...everywhere]),
+    },
   };
+}
+
+export function requestBodyOf({ body, bodyRequired, takesBytes }: RouteDoc): object | undefined {
+  if (takesBytes) return { required: true, content: content(bytesType, "ValueBytes") };
+  if (body === undefined) return undefined;
+  return { required: bodyRequired === true, content: content("application/json", body, examples[body]) };
 }
 
 export function tagOf(path: string): string | undefined {
@@ -93,7 +96,7 @@ function pathErrors(path: string): ErrorCode[] {
 
 const bytesType = "application/octet-stream";
 
-/** Answers that are not JSON. */
+/** The media types of the responses that are not JSON. */
 const mediaTypes: Readonly<Record<string, string>> = {
   MetricsText: "text/plain",
   BatchLines: "application/x-ndjson",
@@ -115,7 +118,7 @@ const restore = {
 };
 const version = { description: 'The version of the state in quotes, such as "12".', schema: { type: "string" } };
 
-function responds(doc: RouteDoc): Record<string, object> {
+function successResponses(doc: RouteDoc): Record<string, object> {
   const headers = {
     "Slct-Index": freshness,
     "Slct-Cluster-Version": clusterVersion,

@@ -29,7 +29,7 @@ function header(name: string, schema: object, description: string): Parameter {
   return { name, in: "header", description, schema };
 }
 
-/** Each is a component of /openapi.json with this name. */
+/** Each parameter becomes a component of /openapi.json with this name. */
 export const parameters = {
   id: {
     name: "id",
@@ -91,7 +91,7 @@ export const parameters = {
   askWait: query(
     "wait",
     ranged("number", { ...ranges.wait, default: askWaitMs / 1000 }),
-    "Seconds for the run to take the request and to answer it.",
+    "Seconds for the run to take the request and to reply.",
   ),
   lease: query(
     "lease",

@@ -13,13 +13,13 @@ export interface RouteDoc {
   readonly bodyRequired?: true;
   /** The body is not JSON, but any bytes. */
   readonly takesBytes?: true;
-  /** The schema of the answer by status, or one for each media type. */
+  /** The schema of the response for each status, or one schema for each media type. */
   readonly responses: Readonly<Record<number, ResponseName | readonly ResponseName[]>>;
   /** What the status 204 means, if the route has it. */
   readonly noContent?: string;
-  /** The answer has the version of the state as its ETag. */
+  /** The response has the version of the state as its ETag. */
   readonly tagged?: true;
-  /** In addition to those that every route can have. */
+  /** The errors of this route, in addition to those that every route can have. */
   readonly errors?: readonly ErrorCode[];
 }
 
@@ -55,7 +55,7 @@ function ofTask(summary: string, name: BodyName, response: "Heartbeat" | "TaskEn
   };
 }
 
-/** By method and path. */
+/** The description of each route, by method and path. */
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "PUT /run/{id}": {
     summary:
@@ -92,7 +92,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_found", "ended", "owed", "closed", "exists", "busy", "callback_blocked"],
   },
   "POST /run/{id}/ask": {
-    summary: "Send a request to a run, and wait for its answer.",
+    summary: "Send a request to a run, and wait for its reply.",
     parameters: [...runMutation, "askWait"],
     body: "AskBody",
     bodyRequired: true,
@@ -539,7 +539,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /healthz": {
     summary:
-      "Check that the process is alive. The header Slct-Ready says whether it knows a leader and has caught up. Only the leader sends Slct-Leader.",
+      "Check that the node's process is alive. The header Slct-Ready says whether it knows a leader and has caught up. Only the leader sends Slct-Leader.",
     responses: { 200: "Alive" },
   },
   "GET /readyz": { summary: "Check that the node knows a leader and has caught up.", responses: { 200: "Ready" } },

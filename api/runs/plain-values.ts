@@ -1,8 +1,8 @@
 /**
  * Refuses a write with a plain value for a run whose definition has `RequireCodec`.
  *
- * It looks at commands, so it applies to the routes for runs, and to clients and workers of all releases. It reads only the records of
- * this node, and parses a value only if its definition requires a codec.
+ * The check looks at commands, so it applies to the routes for runs, and to clients and workers of all releases. It
+ * reads only the records of this node, and parses a value only if the definition requires a codec.
  */
 import type { Node } from "../../cluster/node.js";
 import { definitionId, definitionsIn, newestOf, codecRequiredText } from "../../protocol/definitions.js";
@@ -19,7 +19,7 @@ import type { CaseSpec, Raw } from "../../select/types.js";
 import { local, type Exchange } from "../exchange.js";
 
 /** JSON that a write gives to a run. */
-interface Delivery {
+interface RunValue {
   readonly id: string;
   readonly json: Raw | undefined;
   /** A client closes a promise with a `settlement`. A `plan` of a schedule has the input of its runs. */
@@ -33,12 +33,12 @@ export async function refusePlainValues({ api }: Exchange, command: Command): Pr
   // The rule also holds for a token that may not read the definition.
   const node = api.unguardedNode ?? api.node;
   const byType = new Map<string, readonly DefinitionOut[]>();
-  for (const delivery of deliveriesOf(command)) {
-    const type = typeOf(delivery.id);
+  for (const runValue of runValuesOf(command)) {
+    const type = typeOf(runValue.id);
     const definitions = byType.get(type) ?? (await definitionsOf(node, type));
     byType.set(type, definitions);
     if (!definitions.some(({ RequireCodec }) => RequireCodec)) continue;
-    const refusing = await refusingOne(node, definitions, delivery);
+    const refusing = await refusingOne(node, definitions, runValue);
     if (refusing) throw new SlctError("bad_request", codecRequiredText(refusing), { reason: "codec_required" });
   }
 }
@@ -47,7 +47,7 @@ async function definitionsOf(node: Node, type: string): Promise<readonly Definit
   return definitionsIn(parsed((await node.state(definitionId(type), local)).record?.data));
 }
 
-function deliveriesOf(command: Command): Delivery[] {
+function runValuesOf(command: Command): RunValue[] {
   if (command.kind === "select") return sendsIn(command.cases);
   if (command.kind === "close") return closeOf(command).map((one) => ({ ...one, kind: "settlement" }));
   if (command.kind !== "put" && command.kind !== "patch") return [];
@@ -63,22 +63,25 @@ function deliveriesOf(command: Command): Delivery[] {
   ];
 }
 
-function sendsIn(cases: readonly CaseSpec[]): Delivery[] {
+function sendsIn(cases: readonly CaseSpec[]): RunValue[] {
   return cases.flatMap((one) => (one.op === "send" ? messageTo(one.chan, one.data) : []));
 }
 
-function closeOf({ chan, value }: { readonly chan: string; readonly value?: Raw | undefined }): Delivery[] {
+function closeOf({ chan, value }: { readonly chan: string; readonly value?: Raw | undefined }): RunValue[] {
   return value === undefined ? [] : messageTo(chan, value);
 }
 
-function messageTo(chan: string | null | undefined, json: Raw | undefined): Delivery[] {
+function messageTo(chan: string | null | undefined, json: Raw | undefined): RunValue[] {
   const id = carriesMessages(chan) ? ownerOf(String(chan)) : undefined;
   if (id === undefined) return [];
   return splitId(id).id.startsWith(`${scheduleName}/`) ? planIn(id, json) : [{ id, json, kind: "message" }];
 }
 
-/** The scheduler encodes the input when it starts a run, which is too late. */
-function planIn(schedule: string, json: Raw | undefined): Delivery[] {
+/**
+ * The input in the plan of a schedule is checked now. The scheduler encodes it only when it starts a run, which is too
+ * late.
+ */
+function planIn(schedule: string, json: Raw | undefined): RunValue[] {
   const name = planOf(parsed(json))?.process?.name;
   return typeof name === "string" ? [{ id: `${namespaceOf(schedule)}${name}/`, json, kind: "plan" }] : [];
 }
@@ -89,11 +92,11 @@ function planOf(
   return (message as { readonly input?: object } | null | undefined)?.input;
 }
 
-/** The highest version of a workflow counts. Undefined if that accepts the delivery. */
+/** The definition that refuses the value, if any. For a workflow, the highest version counts. */
 async function refusingOne(
   node: Node,
   definitions: readonly DefinitionOut[],
-  { id, json, kind }: Delivery,
+  { id, json, kind }: RunValue,
 ): Promise<DefinitionOut | undefined> {
   const given = parsed(json);
   if (isEnvelope(given) || !isPlain(valueIn(given, kind))) return undefined;
@@ -114,8 +117,11 @@ function runIn(data: unknown): StoredData | undefined {
   return isRunData(data) && !("result" in data) ? data : undefined;
 }
 
-/** Undefined if it has nothing of the user. Workers and nodes reject promises too, for example when an object ends. */
-function valueIn(given: unknown, kind: Delivery["kind"]): unknown {
+/**
+ * The user's value in this JSON, or undefined if it has none. Workers and nodes reject promises too, for example when
+ * an object ends.
+ */
+function valueIn(given: unknown, kind: RunValue["kind"]): unknown {
   if (kind === "plan") return planOf(given)?.input ?? undefined;
   if (kind === "start") {
     const run = runIn(given);

@@ -1,6 +1,7 @@
 /**
- * The node as the functions of runs/ see it. Their requests go through the routes for states and channels, in this process and
- * with the token of the client. Each answer is parsed only when the node has the memory for it (memory/room.ts).
+ * The node as the functions of runs/ see it. Their requests go through the routes for states and channels, in
+ * this process and with the token of the client. Each response is parsed only when the node has the memory for it
+ * (memory/room.ts).
  */
 import { randomBytes } from "node:crypto";
 import type { Question } from "../../cluster/node.js";
@@ -34,7 +35,7 @@ interface Asker {
  * Runs the handler of a route for runs.
  * @throws SlctError `bad_request`, and `timeout` if the node does not reach `Slct-Min-Index`
  */
-export async function withService<T>(
+export async function withStateApi<T>(
   whole: Exchange,
   routes: InnerRoutes,
   handler: (exchange: Exchange, service: StateApi) => Promise<T>,
@@ -47,13 +48,13 @@ export async function withService<T>(
 async function withClaim<T>(asker: Asker, work: (service: StateApi, claim: Claim) => Promise<T>): Promise<T> {
   const claim = new Claim(asker.whole.api.memory.room);
   try {
-    return await work(serviceOf(asker, claim), claim);
+    return await work(stateApiOf(asker, claim), claim);
   } finally {
     claim.end();
   }
 }
 
-function serviceOf(asker: Asker, claim: Claim): StateApi {
+function stateApiOf(asker: Asker, claim: Claim): StateApi {
   const { whole } = asker;
   return {
     request: async <T>(request: Request) => JSON.parse((await responseOf(asker, claim, request)).toString()) as T,
@@ -80,7 +81,10 @@ function serviceOf(asker: Asker, claim: Claim): StateApi {
   };
 }
 
-/** Waits for the memory to parse it. A read drops its answer for that time, and is made again. */
+/**
+ * Sends the request, and waits for the memory to parse its response. A read drops its response while it waits, and is
+ * then made again.
+ */
 async function responseOf(asker: Asker, claim: Claim, request: Request): Promise<Buffer | string> {
   const isRead = request.method === "GET" && request.path !== "/state/poll";
   const response: { body?: Buffer | string } = {};
@@ -102,7 +106,7 @@ async function send({ whole, routes, isStale, signal }: Asker, request: Request)
   return (await handler(exchange)) as Reply;
 }
 
-/** As this node has applied it. */
+/** The stream of a run, as far as this node has applied the log. */
 export function streamOf({ api }: Exchange, id: string, name: string, untilMs = Infinity): Stream {
   const closedWith = async (chan: string) => {
     const { value, atMs = 0 } = (await api.node.chan(chan, local)).record?.chan.closed ?? {};
@@ -111,7 +115,10 @@ export function streamOf({ api }: Exchange, id: string, name: string, untilMs = 
   return { id, name, closedWith };
 }
 
-/** Undefined if they are not known, which hides only a problem of a run. */
+/**
+ * The workers of a type. Undefined if they are not known, which only keeps the response from showing a problem of a
+ * run.
+ */
 async function workersOf(exchange: Exchange, prefix: string): Promise<WorkersOut | undefined> {
   const { caller } = exchange;
   // A token for a part of a type is not shown the workers of that type.
@@ -120,7 +127,7 @@ async function workersOf(exchange: Exchange, prefix: string): Promise<WorkersOut
   return inspected<WorkersOut>(exchange, { kind: "workers", name: type });
 }
 
-/** Undefined also if the node is too busy for the question. */
+/** Asks the node a question of inspection. The result is also undefined if the node is too busy for the question. */
 async function inspected<T>({ api }: Exchange, question: Pick<Question, "kind" | "name">): Promise<T | undefined> {
   try {
     return (await api.node.inspect({ ...question, limit: 0, olderMs: 0 }, local)).record as T | undefined;
@@ -130,7 +137,7 @@ async function inspected<T>({ api }: Exchange, question: Pick<Question, "kind" |
   }
 }
 
-/** The value passes through as a stream. */
+/** Reads some fields of a large value. The value passes through as a stream, so it is never in memory as a whole. */
 async function fieldsOf({ whole, signal }: Asker, reference: Reference, names: readonly string[]) {
   const key = parseKey(reference.$slct);
   if (key === undefined || (reference.binary ?? reference.codec)) return undefined;

@@ -2,8 +2,8 @@
  * Gives each run the traits `AtEnd` and `ResumeOn`, and its parent a reference to it, whichever release of a client or worker
  * writes it.
  *
- * A run is recognised by its names, so a codec does not matter. Call it before the rights of the token are checked: the names
- * that it adds begin with the ID of their run.
+ * A run is recognised by its names, so a codec does not matter. Call this before the rights of the token are checked.
+ * The names that it adds begin with the ID of their run.
  */
 import { deletedResult } from "../../runs/format/end.js";
 import { has } from "../../protocol/frozen/features.js";
@@ -25,8 +25,8 @@ const awaited = { isAwaited: true } as const;
 
 export function withRunTraits<C extends Command>(command: C, clusterVersion: number): C {
   if ((command.kind !== "put" && command.kind !== "patch") || !has(clusterVersion, "endTraits")) return command;
-  const own = ownMembers(command);
-  const ofChildren = childMembers(command, has(clusterVersion, "references"));
+  const own = ownFields(command);
+  const ofChildren = childFields(command, has(clusterVersion, "references"));
   return (own ?? ofChildren) ? Object.assign({}, command, own, ofChildren) : command;
 }
 
@@ -35,23 +35,26 @@ export function shownCase(result: Result): number {
   return result.select === cancelSelect && isEndChannel(result.chan) ? 0 : result.case;
 }
 
-function ownMembers(command: Write): Traits | undefined {
+function ownFields(command: Write): Traits | undefined {
   if (beginsRun(command, selectsOf(command))) return traitsOf(command, false);
   return isEndByWorker(command) ? { atEnd: null } : undefined;
 }
 
-/** A start, a fork or a retry. */
+/** Whether the write begins a run, as a start, a fork or a retry does. */
 function beginsRun({ id, own }: Write | SpawnSpec, selects: readonly SelectSpec[]): boolean {
   return listensTo(selects, cancelChannel(id)) && own?.includes(resultChannel(id)) === true;
 }
 
-/** The worker has closed all that ends with the run. Without the trait, the end stores no further channel. */
+/**
+ * Whether the worker has itself closed all that ends with the run. Removing the trait then saves storing a further
+ * channel.
+ */
 function isEndByWorker({ id, lock, own, close, atEnd }: Write): boolean {
   if (lock === undefined || atEnd !== undefined || !own?.includes(cancelChannel(id))) return false;
   return close?.some(({ chan }) => chan === resultChannel(id)) === true;
 }
 
-function childMembers(
+function childFields(
   { id, spawn = [], reopen = [] }: Write,
   hasReferences: boolean,
 ): Pick<Write, "spawn" | "reopen"> | undefined {

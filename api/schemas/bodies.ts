@@ -1,9 +1,9 @@
 /**
  * Schemas of request bodies: for the check of a request (wire/checks.ts) and for /openapi.json. Their types: requests.ts.
  *
- * These are shapes only. Rules that concern two members are checked where a body becomes a command
- * (wire/commands.ts). `null` means the same as a missing member. JSON of users is `unknown` here: the service keeps
- * its text and does not look inside.
+ * These are shapes only. Rules that concern two fields are checked where a body becomes a command (wire/commands.ts).
+ * `null` means the same as a missing field. JSON of users is `unknown` here, because the service keeps its text and
+ * does not look inside.
  */
 import type {
   BoundBody,
@@ -33,7 +33,7 @@ interface Types {
   boolean: boolean;
 }
 
-/** A member of one of these types that may be null or left out. */
+/** A field of one of these types that may be null or left out. */
 function maybe<T extends keyof Types>(types: readonly T[], options: object = {}) {
   return Type.Optional(Type.Unsafe<Types[T] | null | undefined>({ type: [...types, "null"], ...options }));
 }
@@ -44,7 +44,7 @@ function maybeList<T extends Schema>(items: T, description?: string) {
   return Type.Optional(Type.Unsafe<readonly Static<T>[] | null | undefined>(schema));
 }
 
-/** A member that has the schema with this name in the components, and may be null or left out. */
+/** A field that has the schema with this name in the components, and may be null or left out. */
 function maybeRef<T>(name: string) {
   return Type.Optional(Type.Unsafe<T | null | undefined>({ anyOf: [{ type: "null" }, ref(name)] }));
 }
@@ -53,7 +53,7 @@ function maybeOneOf<const T extends string>(values: readonly T[], description: s
   return Type.Optional(Type.Unsafe<T | null | undefined>({ enum: [...values, null], description }));
 }
 
-function json(description = "Any JSON; kept as text, given back exactly.") {
+function json(description = "Any JSON; kept as text, and returned exactly.") {
   return Type.Optional(Type.Unknown({ description }));
 }
 
@@ -88,7 +88,7 @@ const Case = Type.Object({
   }),
 });
 
-/** A name that is ignored could be meant to narrow the change. */
+/** These bodies refuse unknown names, because a name that is ignored could be meant to narrow the change. */
 const strict = { additionalProperties: false };
 
 const bound = {
@@ -127,7 +127,7 @@ const Select = Type.Object({
   ID: Type.String({ minLength: 1, maxLength: 256 }),
   Cases: maybeList(ref<CaseBody>("Case")),
   Choice: choice,
-  Result: json("Only in answers: a select that still carries it was not processed."),
+  Result: json("Only in responses: a select that still carries it was not handled."),
 });
 
 const Retry = Type.Object({
@@ -144,7 +144,7 @@ const Callback = Type.Object({
 
 const makeOptions = {
   Owner: maybe(["string"], { description: "The channel belongs to this state, if it exists." }),
-  KeepWaiters: maybe(["boolean"], { description: "Also if somebody waits at the channel: they go on waiting." }),
+  KeepWaiters: maybe(["boolean"], { description: "Make it even if selects wait at the channel. They keep waiting." }),
 };
 
 const Make = Type.Object({ Chan: name, Buffer: maybe(["integer"]), ...makeOptions });
@@ -159,7 +159,7 @@ const closeItem = Type.Union([name, ref<CloseItem>("CloseItem")]);
 
 const If = Type.Object(
   {
-    Life: maybe(["integer"], { minimum: 0, description: "As in the answers. A state without Life has 0." }),
+    Life: maybe(["integer"], { minimum: 0, description: "As in the responses. A state without Life has 0." }),
     Is: maybeOneOf(["open", "ended", "failed"], "ended is done or failed, and open is any other status."),
   },
   strict,
@@ -173,7 +173,7 @@ const SendItem = Type.Object({
   }),
 });
 
-/** They come after the members of release 0.3.0, because generated clients depend on the order. */
+/** These fields come after the other fields of a body, because generated clients depend on the order. */
 const laterTraits = {
   AtEnd: maybeList(
     closeItem,
@@ -189,12 +189,12 @@ const content = {
   Callback: maybeRef<CallbackBody>("Callback"),
   Labels: json("An object of at most 16 strings, by which lists find the state. It stays if it is left out."),
   Priority: maybe(["integer"], {
-    description: "Higher ones are handed out first; default 0. It stays if it is left out.",
+    description: "Higher ones are delivered first; default 0. It stays if it is left out.",
   }),
   AttemptsMax: maybe(["integer"], {
     minimum: 0,
     maximum: Number.MAX_SAFE_INTEGER,
-    description: "Hand-outs without a put-back until the state is paused; 0: it never is. null: as the cluster says.",
+    description: "Deliveries without a commit until the state is paused; 0: it never is. null: as the cluster says.",
   }),
 };
 
@@ -216,8 +216,8 @@ const Spawn = Type.Object({
 
 const Extras = Type.Object({
   ID: maybe(["string"], { description: "If present: the ID of the path." }),
-  Lock: maybe(["string"], { description: "The lock of the hand-out; also accepted as header Slct-Lock." }),
-  Hold: maybe(["boolean"], { description: "Store, keep the lock and extend it." }),
+  Lock: maybe(["string"], { description: "The lock of the delivery; also accepted as header Slct-Lock." }),
+  Hold: maybe(["boolean"], { description: "Store, keep the lease and extend it." }),
   Failed: maybe(["boolean"], { description: "The state has no selects any more, and is failed instead of done." }),
   Cancel: maybeList(name),
   Make: maybeList(ref<MakeBody>("Make")),
@@ -231,7 +231,7 @@ const Extras = Type.Object({
   If: maybeRef<IfBody>("If"),
   Reopen: maybeList(name, "Channels to delete first, if they are closed."),
   Replace: maybeList(name, "IDs of selects to withdraw, which the request lists again with other cases."),
-  Free: maybeList(name, "Names of places to give back."),
+  Free: maybeList(name, "Names of places to release."),
   Spend: maybeList(name, "Names of places whose work has begun. Those at rates count as starts from now on."),
   SpendAfter: maybe(["string"], {
     description: 'A duration such as "1s". Spend takes effect then, unless a later commit spends the places before.',
@@ -259,7 +259,7 @@ const PatchBody = Type.Object({
     description:
       "It needs no lock, ends the pause, and keeps the selects. Data, Journal, Callback or Priority ends the lease.",
   }),
-  Nest: maybe(["string"], { description: "The old Data becomes the member with this name of the new Data." }),
+  Nest: maybe(["string"], { description: "The old Data becomes the field with this name of the new Data." }),
 });
 
 const addresses = {
@@ -309,7 +309,7 @@ const selection = {
   CodeVersion: maybe(["string", "integer"], { description: "Only runs with this version of their workflow." }),
   DryRun: dryRun,
   Limit: maybe(["integer"], { description: "Runs to look at, 1–1000; default 100." }),
-  Cursor: maybe(["string"], { description: "From the answer before." }),
+  Cursor: maybe(["string"], { description: "From the previous response." }),
 };
 
 const StartBody = Type.Object({
@@ -465,7 +465,7 @@ export const bodySchemas = {
     Lock: maybe(["string"]),
     For: leaseTime,
     Details: json("Any JSON; the next holder sees it as LastDetails."),
-    Paused: maybe(["boolean"], { description: "Take the state also if it is paused. It stays paused." }),
+    Paused: maybe(["boolean"], { description: "Take the state even if it is paused. It stays paused." }),
   }),
   HolderBody: Type.Object({ Lock: maybe(["string"]) }),
   PauseBody: Type.Object({ Reason: maybe(["string"], { maxLength: 1024 }) }),
@@ -477,7 +477,7 @@ export const bodySchemas = {
     Reason: maybe(["string"], { description: "Only states with this PausedReason; default: those that failed." }),
     Callback: content.Callback,
     Limit: maybe(["integer"], { description: "States to resume at most, 1–1000; default 100." }),
-    Cursor: maybe(["string"], { description: "From the answer before." }),
+    Cursor: maybe(["string"], { description: "From the previous response." }),
   }),
   BufferBody: Type.Object({ Buffer: maybe(["integer"], { minimum: 0, maximum: bufferMax }), ...makeOptions }),
   CloseBody: Type.Object({
@@ -504,7 +504,7 @@ export const bodySchemas = {
   LinesBody: Type.Object({
     Requests: Type.Unsafe<readonly Static<typeof LinesItem>[]>({ type: "array", items: ref("LinesItem") }),
   }),
-  // The host checks these two, and its page describes them.
+  // The host checks these two bodies, and docs/api/sessions.md describes them.
   SessionBody: Type.Unsafe<object>({
     type: "object",
     description: "What the worker serves: Workflows, Schedules and more. See docs/api/sessions.md.",

@@ -3,7 +3,7 @@
  *
  * tools/reference/response-schemas.ts generates api/openapi/response-schemas.ts from these types and their comments.
  */
-import type * as answers from "../../protocol/responses.js";
+import type * as responses from "../../protocol/responses.js";
 import type { DefinitionsOut } from "../../protocol/definitions.js";
 import type * as inspection from "../../protocol/inspection.js";
 import type * as values from "../../protocol/large-values.js";
@@ -12,49 +12,49 @@ import type { StreamOut } from "../../runs/format/streams.js";
 
 export type ResponseName = keyof Responses;
 
-type State = Omit<answers.StateOut, "Lock" | "LockUntil" | "Attempt">;
+type State = Omit<responses.StateOut, "Lock" | "LockUntil" | "Attempt">;
 
-/** A state that was handed out, with its lock. */
-export interface Delivery extends answers.LeaseOut, State {
-  /** The number of this hand-out since the last put-back. */
+/** A state that was delivered, with its lock. */
+export interface Delivery extends responses.LeaseOut, State {
+  /** The number of this delivery since the last commit. */
   readonly Attempt: number;
 }
 
 export interface Responses {
-  readonly CaseOut: answers.CaseOut;
-  readonly Result: answers.ResultOut;
-  readonly SelectOut: answers.SelectOut;
+  readonly CaseOut: responses.CaseOut;
+  readonly Result: responses.ResultOut;
+  readonly SelectOut: responses.SelectOut;
   /** A state, without its lock. */
   readonly State: State;
   readonly HandOut: Delivery;
   readonly HandOuts: readonly Delivery[];
-  readonly States: answers.StatesOut;
-  readonly JournalOut: answers.JournalOut;
-  readonly BufferOut: answers.BufferOut;
-  readonly PutAnswer: answers.PutAnswerOut;
+  readonly States: responses.StatesOut;
+  readonly JournalOut: responses.JournalOut;
+  readonly BufferOut: responses.BufferOut;
+  readonly PutAnswer: responses.PutAnswerOut;
   /** With `wait`, the state as by poll if it became pending in that time. */
-  readonly PutOrHandOut: Delivery | answers.PutAnswerOut;
-  readonly Spawned: answers.SpawnedOut;
-  readonly StateAnswer: answers.StateAnswerOut;
-  readonly Resumed: answers.ResumedOut;
+  readonly PutOrHandOut: Delivery | responses.PutAnswerOut;
+  readonly Spawned: responses.SpawnedOut;
+  readonly StateAnswer: responses.StateAnswerOut;
+  readonly Resumed: responses.ResumedOut;
   readonly StateDeleted: { readonly ID: string; readonly Deleted: boolean };
-  readonly Lease: answers.LeaseOut;
-  readonly Leases: answers.LeasesOut;
-  readonly LeaseOrHandOut: Delivery | answers.LeaseOut;
+  readonly Lease: responses.LeaseOut;
+  readonly Leases: responses.LeasesOut;
+  readonly LeaseOrHandOut: Delivery | responses.LeaseOut;
 
-  readonly Channel: answers.ChannelOut;
-  readonly Channels: answers.ChannelsOut;
-  readonly ChannelsDeleted: answers.ChannelsDeletedOut;
+  readonly Channel: responses.ChannelOut;
+  readonly Channels: responses.ChannelsOut;
+  readonly ChannelsDeleted: responses.ChannelsDeletedOut;
   readonly ChannelDeleted: { readonly Chan: string; readonly Deleted: boolean };
   readonly BatchAnswer: {
     readonly Answers: readonly { readonly Status: number; readonly Index: number; readonly Body: unknown }[];
   };
-  readonly Event: answers.EventOut;
-  readonly Events: answers.EventsOut;
+  readonly Event: responses.EventOut;
+  readonly Events: responses.EventsOut;
 
-  readonly Node: answers.NodeOut;
-  readonly Alarm: answers.AlarmOut;
-  readonly Cluster: answers.ClusterOut;
+  readonly Node: responses.NodeOut;
+  readonly Alarm: responses.AlarmOut;
+  readonly Cluster: responses.ClusterOut;
   readonly Member: { readonly ID: string; readonly Peer: string; readonly API: string };
   readonly MemberRemoved: { readonly ID: string; readonly Removed: boolean };
   readonly Leader: { readonly Leader: string };
@@ -73,7 +73,7 @@ export interface Responses {
   /** @contentMediaType application/octet-stream */
   readonly Archive: string;
   readonly Document: object;
-  readonly Problem: answers.ProblemOut;
+  readonly Problem: responses.ProblemOut;
 
   readonly Why: inspection.WhyOut;
   readonly History: inspection.HistoryOut;

@@ -5,27 +5,27 @@
 /** A JSON schema. `T` is the type of the values that it allows. */
 export interface Schema<T = unknown> {
   readonly [keyword: string]: unknown;
-  /** Never set. It carries the type. */
+  /** This property is never set. It only carries the type. */
   readonly "~type"?: () => T;
 }
 
 /** The type of the values that a schema allows. */
 export type Static<S extends Schema> = S extends Schema<infer T> ? T : never;
 
-/** Marks a member that may be missing. As a symbol it is no keyword, and not in the JSON. */
+/** Marks a field that may be missing. The mark is a symbol, so it is not a keyword and does not appear in the JSON. */
 const optional = Symbol("optional");
 
-/** A member that may be missing. */
+/** A field that may be missing. */
 export interface OptionalSchema<T = unknown> extends Schema<T> {
   readonly [optional]: true;
 }
 
-type Members = Readonly<Record<string, Schema>>;
+type Properties = Readonly<Record<string, Schema>>;
 type Optionals<M> = { [Name in keyof M]: M[Name] extends OptionalSchema ? Name : never }[keyof M];
-type Required<M extends Members> = { readonly [Name in Exclude<keyof M, Optionals<M>>]: Static<M[Name]> };
-type ObjectOf<M extends Members> = Required<M> & { readonly [Name in Optionals<M>]?: Static<M[Name]> };
+type Required<M extends Properties> = { readonly [Name in Exclude<keyof M, Optionals<M>>]: Static<M[Name]> };
+type ObjectOf<M extends Properties> = Required<M> & { readonly [Name in Optionals<M>]?: Static<M[Name]> };
 
-export interface ObjectSchema<M extends Members> extends Schema<{ [Name in keyof ObjectOf<M>]: ObjectOf<M>[Name] }> {
+export interface ObjectSchema<M extends Properties> extends Schema<{ [Name in keyof ObjectOf<M>]: ObjectOf<M>[Name] }> {
   readonly properties: M;
 }
 
@@ -41,7 +41,7 @@ function optionally<T>(schema: Schema<T>): OptionalSchema<T> {
   return { ...schema, [optional]: true };
 }
 
-function object<M extends Members>(properties: M, keywords: Keywords = {}): ObjectSchema<M> {
+function object<M extends Properties>(properties: M, keywords: Keywords = {}): ObjectSchema<M> {
   const required = Object.keys(properties).filter((name) => !(optional in (properties[name] as Schema)));
   return { type: "object", ...(required.length > 0 && { required }), properties, ...keywords };
 }

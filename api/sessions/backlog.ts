@@ -34,7 +34,7 @@ export class Backlog {
 }
 
 export async function neededBytesOf(req: IncomingMessage, limits: Pick<ApiLimits, "bodyBytesMax">): Promise<Buffer> {
-  // Such a request sends no further event.
+  // A destroyed request emits no further event, so reading its body would wait for ever.
   if (req.destroyed) throw new SlctError("bad_request", "The body ended before its end.");
   const body = await receiveBody(req, limits);
   if (body === undefined) throw new SlctError("bad_json", "This request needs a body.");

@@ -16,7 +16,7 @@ export interface SessionHost {
 
 export interface Opener {
   readonly worker: string;
-  /** The host acts with it. */
+  /** The token with which the host makes the requests of this session. */
   readonly token: string | undefined;
 }
 

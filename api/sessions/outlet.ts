@@ -54,7 +54,7 @@ export class ResponseOutlet implements Outlet {
     if (!this.#isClosed) this.#cutOff ??= setTimeout(() => this.#res.destroy(), lingerMs);
   }
 
-  /** Returns false if nothing can be written. */
+  /** Writes the headers if they are not sent yet. @returns false if nothing can be written */
   #begin(): boolean {
     const res = this.#res;
     if (this.#isClosed || res.writableEnded) return false;

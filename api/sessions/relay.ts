@@ -1,7 +1,8 @@
 /**
- * Passes a request of a session on to the member that has the session. A balancer sends it to any node.
+ * Passes a request of a session on to the member that has the session, because a balancer may send it to any node.
  *
- * It goes only to the URL that the cluster has stored for that member, follows no redirect, and is never repeated.
+ * The request goes only to the URL that the cluster has stored for that member, follows no redirect, and is never
+ * repeated.
  */
 import { once } from "node:events";
 import { Agent, request, type IncomingMessage } from "node:http";
@@ -14,7 +15,7 @@ import type { ApiLimits } from "../rules.js";
 import { receiveBody } from "../wire/body.js";
 import { noSession } from "./sessions.js";
 
-/** Names the node that has passed the request on. No other node does so again. */
+/** This header names the node that has passed the request on, so that no other node passes it on again. */
 const passedHeader = "slct-passed-by";
 /** After this time without a request, the session has ended anyway. */
 const relayMsMax = 10_000;

@@ -1,7 +1,7 @@
 /**
  * The open sessions of a server: moves bytes between their requests and the host, and never parses them.
  *
- * A node and `slct host` both use it. Rights and readiness are left to them.
+ * A node and `slct host` both use this class. Each checks rights and readiness itself.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { SlctError } from "../../protocol/errors.js";
@@ -14,7 +14,7 @@ import { ResponseOutlet } from "./outlet.js";
 
 /** Sessions that the host has been asked for, and has not yet opened or refused. */
 const opensMax = 64;
-/** The bodies of their requests, as a multiple of the largest body. */
+/** The bodies of those requests may together be this many times as large as the largest body. */
 const openBodiesMax = 4;
 
 interface Session {

@@ -1,5 +1,5 @@
 /**
- * The members with which a PUT or PATCH changes a state in one entry, without its lock.
+ * The fields with which a PUT or PATCH changes a state in one entry, without its lock.
  */
 import type { IfBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { Condition, PatchCommand, PutCommand } from "../../select/command.js";
@@ -49,6 +49,6 @@ function parseNest(name: string, { Data }: PatchBody): string {
   const data: unknown = text && JSON.parse(decoder.decode(text));
   if (typeof data !== "object" || data === null || Array.isArray(data)) refuse("Nest needs an object as Data.");
   if (Object.hasOwn(data, plainText(name, "Nest", nestLengthMax)))
-    refuse(`Data has the member ${JSON.stringify(name)} already. Choose another name for Nest.`);
+    refuse(`Data has the field ${JSON.stringify(name)} already. Choose another name for Nest.`);
   return name;
 }

@@ -1,6 +1,6 @@
 /**
- * JSON of callbacks: the state that is sent, and the state in the answer. The answer means the same as a PUT with
- * the lock that was sent, except that it keeps the `Callback` if it does not name one.
+ * The JSON of callbacks: the state that is sent, and the state in the response. The response means the same as a PUT
+ * with the lock that was sent, except that it keeps the `Callback` if it does not name one.
  */
 import type { Command } from "../../select/command.js";
 import type { StateDelivery } from "../../select/outcome.js";
@@ -17,17 +17,19 @@ import { refuse } from "./values.js";
 /** The address of a callback is checked before each call, so it is not checked here. */
 const returnedRules: Rules = { limits: defaultLimits, checkCallback: () => undefined };
 
-/** UTF-8 JSON of a state with its lock, as in the answer of a poll. */
+/** The UTF-8 JSON of a state with its lock, as in the response to a poll. */
 export function renderDelivery(delivery: StateDelivery): Buffer {
   return joinChunks(deliveryChunks(delivery));
 }
 
-/** Members that say what becomes of a state. Others, such as `ID` and `Status`, are also in answers of other kinds. */
+/**
+ * The fields that say what becomes of a state. Others, such as `ID` and `Status`, are also in responses of other kinds.
+ */
 const decisive = ["Data", "Selects", "Vars", "Callback", "Hold", "Cancel", "Make", "Close", "Spawn"];
 
 /**
  * @param sent the state that the receiver got
- * @throws SlctError if the body is not a state that can be put back
+ * @throws SlctError if the body is not a state that can be committed
  */
 export function parseReturned({ id, lock, callback }: State, body: Buffer, rules: Rules = returnedRules): Command {
   const returned = readBody("PutBody", body, rules.limits).body;
@@ -39,8 +41,9 @@ export function parseReturned({ id, lock, callback }: State, body: Buffer, rules
 }
 
 /**
- * Many services answer with an object that has `data` among others, whatever they are asked. Without selects it would end the
- * process. So such an answer must have nothing but fields of a state, without those that others have too.
+ * Many services respond to any request with an object that has `data` among other fields. Without selects, such a
+ * response would end the state. So a response without `Selects` and `Lock` may have only fields of a state, and none of
+ * those that other services use too.
  */
 function checkEnd(body: Buffer): void {
   const { anyCase } = fieldsOf("PutBody");

@@ -31,9 +31,9 @@ function newAjv(): Ajv {
 }
 
 export interface ReadBody<N extends BodyName> {
-  /** Has only fields of the schema, by their right names: empty if `{}` was sent. */
+  /** The body has only fields of the schema, by their right names. It is empty if `{}` was sent. */
   readonly body: BodyOf<N>;
-  /** Names that are no fields, with their place. */
+  /** The names that are not fields, each with its path in the body. */
   readonly ignored: ReadonlySet<string>;
 }
 
@@ -63,7 +63,7 @@ export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: Jso
 }
 
 /**
- * @param place of `value` in the body, if it is only a part
+ * @param place the path of `value` in the body, if it is only a part
  * @throws SlctError `bad_request` with the first mismatch
  */
 export function checkBody<N extends BodyName>(name: N, value: Envelope, place?: string): BodyOf<N> {
@@ -76,8 +76,8 @@ export function checkBody<N extends BodyName>(name: N, value: Envelope, place?: 
 // --------------------------------------------------------------------------------------------------------- errors
 
 /**
- * A value that may have several types has an error for each of them. The one that counts is of the type that it has: it
- * lies deeper, or is not about types.
+ * A value that may have several types has an error for each of them. The error that counts is the one for the type that
+ * the value has. That error lies deeper, or is not about types.
  */
 function problemOf(errors: readonly ErrorObject[]): string {
   const levels = ({ instancePath }: ErrorObject) => instancePath.split("/").length;
@@ -119,7 +119,7 @@ const names: Readonly<Record<string, string>> = {
   object: "an object",
 };
 
-/** `null` is not named: it means the same as a missing member. */
+/** `null` is not named, because it means the same as a missing field. */
 function typeNames(types: readonly string[]): string {
   const named = [...new Set(types)].flatMap((type) => names[type] ?? []);
   return named.length === 0 ? "null" : named.join(" or ");

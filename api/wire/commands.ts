@@ -1,8 +1,8 @@
 /**
  * Turns bodies and headers into commands on states.
  *
- * The digest of a put-back lets the engine recognise a repetition. It covers the content of the body, so white space
- * and the order of members do not matter.
+ * The digest of a commit lets the engine recognise a repetition. It covers the content of the body, so white space and
+ * the order of fields do not matter.
  */
 import { createHash } from "node:crypto";
 import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
@@ -86,7 +86,7 @@ export function lockOf(inBody: string | null | undefined, inHeader: string | und
 export const noVersion = -1;
 
 /**
- * Members of every command that changes a state or a channel.
+ * The fields of every command that changes a state or a channel.
  * @param creates the command makes something new; without it, it changes what exists
  */
 export function mutation(
@@ -106,7 +106,7 @@ function checkSameId(inBody: string | null | undefined, id: string): void {
 type Digestible =
   Raw | null | boolean | number | string | readonly Digestible[] | { readonly [key: string]: Digestible | undefined };
 
-/** JSON text of users that is shorter counts as text. */
+/** Shorter JSON of users is added to the collected text. Longer JSON goes to the hash directly. */
 const shortBytes = 1024;
 
 function digestOf(content: object): string {
@@ -133,12 +133,12 @@ class Feed {
       this.#text += "]";
     } else {
       this.#text += "{";
-      const members = value as { readonly [key: string]: Digestible | undefined };
-      for (const key in members) {
-        const member = members[key];
-        if (member === undefined) continue;
+      const fields = value as { readonly [key: string]: Digestible | undefined };
+      for (const key in fields) {
+        const field = fields[key];
+        if (field === undefined) continue;
         this.#text += `${key}:`;
-        this.add(member);
+        this.add(field);
       }
       this.#text += "}";
     }

@@ -1,8 +1,8 @@
 /**
  * Turns the `Error` with which a worker ends an attempt into the error that is stored.
  *
- * Its trace is never refused: release 0.3.0 took any JSON there, and the failure of an attempt matters more than its trace.
- * So a part of a wrong type is ignored, and a part that is too long is cut.
+ * The trace of an error is never refused: workers may send any JSON there, and the failure of an attempt matters more
+ * than its trace. So a part of a wrong type is ignored, and a part that is too long is cut.
  */
 import type { WrittenError } from "../../runs/format/run.js";
 import { shortened } from "../../runs/format/shorten.js";
@@ -50,8 +50,8 @@ function cut(text: string, max: number): string {
   return shortened(text, max).replace(/\p{Surrogate}/gu, "\ufffd");
 }
 
-/** Unlike {@link valueOf} it refuses no number, because a trace keeps only text. */
-function parsed(member: unknown): unknown {
-  const raw = rawOf(member);
+/** Unlike {@link valueOf}, this refuses no number, because a trace keeps only strings. */
+function parsed(field: unknown): unknown {
+  const raw = rawOf(field);
   return raw && JSON.parse(decoder.decode(raw));
 }

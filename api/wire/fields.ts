@@ -1,10 +1,11 @@
 /**
  * The names that a body may have, at each of its places, and what becomes of all others.
  *
- * Letter case does not count. Members that only answers have are skipped, because clients send back what they got. A
+ * Letter case does not count. Fields that only responses have are skipped, because clients send back what they got. A
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
  * other name is ignored and reported, unless the schema allows no others.
  */
+import { lenientNames } from "../earlier/fields.js";
 import { bodySchemas, type BodyName } from "../schemas/bodies.js";
 import type { ResponseName } from "../schemas/contract.js";
 import { responseSchemas } from "../openapi/response-schemas.js";
@@ -12,11 +13,14 @@ import { isUnknown, type Schema } from "../schemas/schema.js";
 import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
 
-/** How the value of a member is read: as JSON of the user or a list of it, as a single value, or as objects with these names. */
+/**
+ * How the value of a field is read: as JSON of the user or a list of it, as a single value, or as objects with these
+ * names.
+ */
 export interface Field {
   readonly name: string;
   readonly inside: "opaque" | "opaques" | "plain" | Fields;
-  /** See {@link lenient}. */
+  /** A mistake in such a field is ignored instead of refused (earlier/fields.ts). */
   readonly isLenient: boolean;
   readonly schema: Schema;
 }
@@ -27,13 +31,13 @@ export interface Fields {
   readonly path: string;
   readonly exact: ReadonlyMap<string, Field>;
   readonly anyCase: ReadonlyMap<string, Field>;
-  /** Members that only answers have, in lower case. */
-  readonly answers: ReadonlySet<string>;
+  /** The fields that only responses have, in lower case. */
+  readonly ofResponses: ReadonlySet<string>;
   /** No name is ignored. */
   readonly isStrict: boolean;
 }
 
-/** Answers that clients send back at the place of a body. */
+/** For each body, the responses that clients send back in its place. */
 const echoes: Readonly<Partial<Record<BodyName, readonly ResponseName[]>>> = {
   PutBody: ["HandOut", "PutAnswer"],
   PatchBody: ["HandOut", "PutAnswer"],
@@ -53,14 +57,14 @@ const echoes: Readonly<Partial<Record<BodyName, readonly ResponseName[]>>> = {
 };
 
 /**
- * Names that are no typos and yet meant for a field, as long as that field is missing. Only optional fields are here
- * (without one of the others a body is refused anyway), and the address of a callback.
+ * Names that are not typos, and yet are meant for a field as long as that field is missing. The list has only optional
+ * fields and the address of a callback, because a body without a required field is refused anyway.
  */
 const synonyms: readonly (readonly [string, string])[] = [
-  // Written out.
+  // The name is written out.
   ["channel", "Chan"],
   ["variables", "Vars"],
-  // Its name in another request.
+  // The field has this name in another request.
   ["value", "Data"],
   ["data", "Value"],
   ["add", "Selects"],
@@ -71,28 +75,16 @@ const synonyms: readonly (readonly [string, string])[] = [
   ["data", "Output"],
   ["value", "Output"],
   ["result", "Output"],
-  // It stands one level too high.
+  // The field stands one level too high.
   ["cases", "Selects"],
   ["op", "Cases"],
   ["chan", "Cases"],
-  // Its name in other products.
+  // The field has this name in other products.
   ["capacity", "Buffer"],
   ["size", "Buffer"],
   ["timeout", "After"],
   ["url", "URI"],
 ];
-
-/**
- * Fields whose names release 0.3.0 ignored. The bodies that it took stay valid, so a similar name (`Causes`) and a second
- * spelling (`class` after `Class`) are ignored too, and so is a value that cannot be meant for the field: see {@link isMeantFor}.
- */
-const lenient: ReadonlySet<string> = new Set([
-  ...["Error.Class", "Error.Frames", "Error.Cause"],
-  ...["If", "Force", "Amend", "Nest", "Reopen", "Replace", "IfOpen", "Send", "IfEnded", "Inherit"],
-  ...["AtEnd", "ResumeOn", "Limit", "Free", "Spend", "SpendAfter", "Rest", "Needs", "As", "Evict", "Revocable"],
-  "OfRun",
-  "KeepFor",
-]);
 
 const built = new Map<BodyName, Fields>();
 
@@ -109,25 +101,25 @@ function isAboutStates(schema: Schema): boolean {
 }
 
 function build(schema: Schema, path: string, responseNames: readonly ResponseName[] = []): Fields {
-  const members = Object.entries(propertiesOf(schema)).map(([name, member]): Field => {
-    const place = `${path}${path === "" ? "" : "."}${name}${"items" in member ? "[]" : ""}`;
-    const { items } = member as Outline;
-    const isLenient = lenient.has(place) || (lenient.has(name) && isAboutStates(schema));
-    if (items !== undefined && isUnknown(items)) return { name, isLenient, schema: member, inside: "opaques" };
+  const fields = Object.entries(propertiesOf(schema)).map(([name, property]): Field => {
+    const place = `${path}${path === "" ? "" : "."}${name}${"items" in property ? "[]" : ""}`;
+    const { items } = property as Outline;
+    const isLenient = lenientNames.has(place) || (lenientNames.has(name) && isAboutStates(schema));
+    if (items !== undefined && isUnknown(items)) return { name, isLenient, schema: property, inside: "opaques" };
     return {
       name,
       isLenient,
-      schema: member,
-      inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain"),
+      schema: property,
+      inside: isUnknown(property) ? "opaque" : (objectsOf(property, place) ?? "plain"),
     };
   });
   const responses = responseNames.flatMap((name) => Object.keys(propertiesOf(responseSchemas[name])));
-  const anyCase = new Map(members.map((field) => [field.name.toLowerCase(), field]));
+  const anyCase = new Map(fields.map((field) => [field.name.toLowerCase(), field]));
   return {
     path,
-    exact: new Map(members.map((field) => [field.name, field])),
+    exact: new Map(fields.map((field) => [field.name, field])),
     anyCase,
-    answers: new Set(responses.map((name) => name.toLowerCase()).filter((name) => !anyCase.has(name))),
+    ofResponses: new Set(responses.map((name) => name.toLowerCase()).filter((name) => !anyCase.has(name))),
     isStrict: schema["additionalProperties"] === false,
   };
 }
@@ -147,10 +139,10 @@ function propertiesOf(schema: Schema): Readonly<Record<string, Schema>> {
   return (schema as Outline).properties ?? {};
 }
 
-/** The names of the objects that a member may be: itself, in a list, or among other types. */
-function objectsOf(member: Schema, path: string): Fields | undefined {
-  const { $ref, items, anyOf, properties } = member as Outline;
-  if (properties !== undefined) return build(member, path);
+/** The names in the objects that a field may be: directly, in a list, or among other types. */
+function objectsOf(property: Schema, path: string): Fields | undefined {
+  const { $ref, items, anyOf, properties } = property as Outline;
+  if (properties !== undefined) return build(property, path);
   if (items !== undefined) return objectsOf(items, path);
   const name = $ref?.split("/").at(-1) as BodyName | undefined;
   if (name !== undefined) return build(bodySchemas[name], path, echoes[name]);
@@ -189,9 +181,9 @@ export interface Oddity {
   readonly fields: Fields;
   /** The position in each list that contains it, the outermost first. */
   readonly positions: readonly number[];
-  /** Its fields. */
+  /** The fields of the object. */
   readonly given: object;
-  /** Its other names, as they were written. */
+  /** The other names in the object, as they were written. */
   readonly others: ReadonlySet<string>;
 }
 
@@ -200,17 +192,17 @@ export interface Oddity {
  * @throws SlctError `bad_request` for a name that is probably a mistake, and if no name is known
  */
 export function judgeNames({ fields, positions, given, others }: Oddity): string[] {
-  const { path, exact, answers: responses } = fields;
-  const echoed = [...others].map((name) => name.toLowerCase()).filter((name) => responses.has(name));
+  const { path, exact, ofResponses } = fields;
+  const echoed = [...others].map((name) => name.toLowerCase()).filter((name) => ofResponses.has(name));
   const isKnown = Object.keys(given).length > 0 || echoed.some((name) => identities.has(name));
-  // Only a whole answer may have `Selects` in a PATCH: otherwise somebody wants to add them.
+  // Only a whole response may have `Selects` in a PATCH. Otherwise the client wants to add selects, and must use `Add`.
   const isWhole = isKnown && echoed.includes("status");
   if (isWhole && echoed.length === others.size) return [];
   const where = inside(path, positions);
   const meant = meantNames(fields, given);
   const unknown = [...others].filter((name) => {
     const lower = name.toLowerCase();
-    if (responses.has(lower) && (isWhole || !meant.has(lower))) return false;
+    if (ofResponses.has(lower) && (isWhole || !meant.has(lower))) return false;
     const right = meant.get(nearest(name, meant.keys()) ?? "");
     if (right !== undefined) refuse(`${quoted(name)}${where} is not a field. Use ${quoted(right)}.`);
     return true;
@@ -231,7 +223,7 @@ function meantNames({ exact }: Fields, given: object): Map<string, string> {
   return meant;
 }
 
-/** An answer that is sent back has one of them. */
+/** A response that is sent back has one of these fields. */
 const identities: ReadonlySet<string> = new Set(["id", "chan"]);
 
 function inside(path: string, positions: readonly number[]): string {

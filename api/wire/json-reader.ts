@@ -2,8 +2,8 @@
  * Parses a request body as strict JSON within the limits. JSON of users (`Data`, `Value`, `Vars`, `Details`) is
  * checked, but kept as text. Names of fields: fields.ts.
  *
- * One pass over the bytes. Objects have no prototype, so `__proto__` is a normal key. Why not JSON.parse:
- * docs/decisions/005-json-text.md. The grammar: RFC 8259.
+ * The reader makes one pass over the bytes. Objects have no prototype, so `__proto__` is a normal key.
+ * docs/decisions/005-json-text.md says why JSON.parse does not suffice. The grammar is that of RFC 8259.
  */
 import { isUtf8 } from "node:buffer";
 import { SlctError } from "../../protocol/errors.js";
@@ -11,7 +11,7 @@ import type { Raw } from "../../select/types.js";
 import {
   byteAt,
   checkDepth,
-  checkMembers,
+  checkFields,
   countOwn,
   countValue,
   endsAfterItem,
@@ -31,14 +31,17 @@ import type { ApiLimits } from "../rules.js";
 
 export type JsonLimits = Pick<ApiLimits, "jsonDepthMax" | "jsonValuesMax">;
 
-/** A value of a body. Members with JSON of users hold {@link Raw} text, as do objects where no object can be. */
+/**
+ * A value of a body. Fields with JSON of users hold {@link Raw} text, and so do objects where the schema allows no
+ * object.
+ */
 export type Envelope =
   null | boolean | number | string | Raw | readonly Envelope[] | { readonly [key: string]: Envelope };
 
 export interface Parsed {
-  /** Only with fields, by their right names. */
+  /** The value has only known fields, by their right names. */
   readonly value: Envelope;
-  /** Names that are no fields. */
+  /** The names that are not fields. */
   readonly ignored: ReadonlySet<string>;
 }
 
@@ -73,7 +76,10 @@ export function compactJson(bytes: Buffer, limits: JsonLimits): Raw {
   return value;
 }
 
-/** Usual JSON has fewer values than {@link JsonLimits.jsonValuesMax} in so many bytes, whatever its size. */
+/**
+ * A body may have {@link JsonLimits.jsonValuesMax} more values for each so many bytes. Usual JSON of any size has
+ * fewer.
+ */
 const bytesOfValues = 256 * 1024;
 
 function newScan(bytes: Buffer, { jsonDepthMax, jsonValuesMax }: JsonLimits): Scan {
@@ -81,7 +87,7 @@ function newScan(bytes: Buffer, { jsonDepthMax, jsonValuesMax }: JsonLimits): Sc
     bytes,
     depthMax: jsonDepthMax,
     valuesMax: jsonValuesMax * (1 + Math.floor(bytes.length / bytesOfValues)),
-    membersMax: jsonValuesMax,
+    fieldsMax: jsonValuesMax,
     ownMax: jsonValuesMax,
     // Editors and libraries of Windows write a byte order mark. RFC 8259 allows to ignore it.
     at: bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0,
@@ -97,7 +103,7 @@ function newScan(bytes: Buffer, { jsonDepthMax, jsonValuesMax }: JsonLimits): Sc
 
 // ------------------------------------------------------------------------------------------------------- envelope
 
-/** Objects without inherited members. Unlike those of `Object.create(null)`, V8 builds and reads them quickly. */
+/** Objects without inherited properties. Unlike those of `Object.create(null)`, V8 builds and reads them quickly. */
 const Bare = function () {} as unknown as new () => Record<string, Envelope>;
 Bare.prototype = Object.create(null) as object;
 
@@ -163,7 +169,9 @@ function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
   return object;
 }
 
-/** Looks at the next value without moving on. */
+/**
+ * Whether the sender means a field of its own by this name. This looks at the next value without advancing the scan.
+ */
 function isOwnField(scan: Scan, depth: number, { isLenient, schema }: Field): boolean {
   if (!scan.skipsOwnFields || !isLenient) return false;
   const ahead = { ...scan, gaps: [] };
@@ -245,22 +253,22 @@ function skipObject(scan: Scan, depth: number): void {
     for (let at = row; isUnique && at < row + count; at += 1) isUnique = keyHashes[at] !== hash;
     if (!isUnique) {
       const earlier = keyStarts.slice(row, row + count).map((at) => keyAt(scan, at));
-      return skipMembers(scan, depth, new Set(earlier), keyAt(scan, start));
+      return skipFields(scan, depth, new Set(earlier), keyAt(scan, start));
     }
     keyHashes[row + count] = hash;
     keyStarts[row + count] = start;
-    checkMembers(scan, count + 1);
+    checkFields(scan, count + 1);
     skipValue(scan, depth);
     if (endsAfterItem(scan, 0x7d)) return;
   }
 }
 
 /** The rest of an object whose keys are compared as strings. The scan stands at the value of `next`. */
-function skipMembers(scan: Scan, depth: number, keys: Set<string>, next: string): void {
+function skipFields(scan: Scan, depth: number, keys: Set<string>, next: string): void {
   for (let key = next; ; key = readKey(scan)) {
     if (keys.has(key)) fail(scan, `duplicate key ${JSON.stringify(key)}`);
     keys.add(key);
-    checkMembers(scan, keys.size);
+    checkFields(scan, keys.size);
     skipValue(scan, depth);
     if (endsAfterItem(scan, 0x7d)) return;
   }

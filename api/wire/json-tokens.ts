@@ -9,11 +9,11 @@ import { SlctError, type ErrorCode } from "../../protocol/errors.js";
 export interface Scan {
   readonly bytes: Buffer;
   readonly depthMax: number;
-  /** All values, for the time to parse the body. */
+  /** The maximum of all values, which bounds the time to parse the body. */
   readonly valuesMax: number;
-  /** Members of one object, as each key is compared with the others. */
-  readonly membersMax: number;
-  /** Values outside of opaque ones: slct works on them. */
+  /** The maximum of fields in one object, because each key is compared with the others. */
+  readonly fieldsMax: number;
+  /** The maximum of values outside of opaque ones, because slct works on each of them. */
   readonly ownMax: number;
   at: number;
   values: number;
@@ -40,7 +40,7 @@ export function readKey(scan: Scan): string {
   return key;
 }
 
-/** As {@link readKey}, but it makes no string. @returns a hash of the bytes of the key */
+/** Skips a key like {@link readKey}, but makes no string. @returns a hash of the bytes of the key */
 export function skipKey(scan: Scan): number {
   if (byteAt(scan) !== 0x22) fail(scan, "expected a key");
   const { bytes, at: start } = scan;
@@ -79,15 +79,15 @@ export function endsAfterItem(scan: Scan, closing: number): boolean {
 }
 
 /**
- * Short ASCII keys that were read before, by a hash of their text: most bodies have the same ones. V8 finds a member by such a string much
- * faster than by a new one.
+ * Short ASCII keys that were read before, by a hash of their text, because most bodies have the same keys. V8 finds a
+ * property by such a string much faster than by a new one.
  */
 const seen = new Array<string>(256).fill("");
 const seenLengthMax = 16;
 
 /** The key from `start` up to the scan, with its quotes, if it was read before. */
 function seenKey({ bytes, at }: Scan, start: number): string | undefined {
-  const key = seen[placeOf(bytes, start, at)] ?? "";
+  const key = seen[slotOf(bytes, start, at)] ?? "";
   if (key.length !== at - start - 2) return undefined;
   for (let i = 0; i < key.length; i += 1) if (key.charCodeAt(i) !== bytes[start + 1 + i]) return undefined;
   return key;
@@ -96,11 +96,11 @@ function seenKey({ bytes, at }: Scan, start: number): string | undefined {
 function seeKey(scan: Scan, start: number): string {
   const key = textOf(scan, start);
   const isAscii = !scan.escaped && key.length === scan.at - start - 2;
-  if (isAscii && key.length <= seenLengthMax) seen[placeOf(scan.bytes, start, scan.at)] = key;
+  if (isAscii && key.length <= seenLengthMax) seen[slotOf(scan.bytes, start, scan.at)] = key;
   return key;
 }
 
-function placeOf(bytes: Buffer, start: number, end: number): number {
+function slotOf(bytes: Buffer, start: number, end: number): number {
   return ((bytes[start + 1] as number) * 7 + (bytes[end - 2] as number) * 3 + end - start) & 0xff;
 }
 
@@ -225,8 +225,8 @@ export function countOwn(scan: Scan): void {
   if (scan.own > scan.ownMax) tooMany(scan, scan.ownMax, "values outside of Data");
 }
 
-export function checkMembers(scan: Scan, count: number): void {
-  if (count > scan.membersMax) tooMany(scan, scan.membersMax, "members of one object");
+export function checkFields(scan: Scan, count: number): void {
+  if (count > scan.fieldsMax) tooMany(scan, scan.fieldsMax, "members of one object");
 }
 
 function tooMany(scan: Scan, max: number, what: string): never {
@@ -238,14 +238,18 @@ export function checkDepth(scan: Scan, depth: number): void {
 }
 
 export function fail(scan: Scan, why: string, code: ErrorCode = "bad_json"): never {
-  const where = scan.at >= scan.bytes.length ? "at its end" : `in ${placeIn(scan)}`;
+  const where = scan.at >= scan.bytes.length ? "at its end" : `in ${positionOf(scan)}`;
   throw new SlctError(code, `The JSON is not acceptable ${where}: ${why}.`);
 }
 
-/** As editors count it. */
-function placeIn({ bytes, at }: Scan): string {
+/** The line and the column of the scan, as editors count them. */
+function positionOf({ bytes, at }: Scan): string {
   let line = 1;
   let start = 0;
-  for (let i = 0; i < at; i += 1) if (bytes[i] === 0x0a) [line, start] = [line + 1, i + 1];
+  for (let i = 0; i < at; i += 1) {
+    if (bytes[i] !== 0x0a) continue;
+    line += 1;
+    start = i + 1;
+  }
   return `line ${line}, column ${bytes.toString("utf8", start, at).length + 1}`;
 }

@@ -1,5 +1,5 @@
 /**
- * Limits on the wire: the trait `Limit`, the needs of a take, and `Rest`, in requests and in answers.
+ * Limits on the wire: the trait `Limit`, the needs of a take, and `Rest`, in requests and in responses.
  */
 import type { NeedOut, PlaceOut } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -14,7 +14,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { afterMs } from "./times.js";
 import { isWhole, namePrefix, refuse, stateId } from "./values.js";
 
-/** Limits of one take, and of one `Rest`. */
+/** The most limits that one take, or one `Rest`, may name. */
 const needsMax = 16;
 const keyBytesMax = 256;
 const restMsMax = 24 * 3_600_000;
@@ -93,7 +93,7 @@ export function parseRests(bodies: readonly RestBody[], rules: Rules): Rest[] {
   }));
 }
 
-// -------------------------------------------------------------------------------------------------------- answers
+// ------------------------------------------------------------------------------------------------------ responses
 
 export function needOut({ limit, key, weight, full, fallback }: Need): NeedOut {
   return present({ Limit: limit, Key: key, Weight: weight, Full: full, Default: fallback && boundOut(fallback) });

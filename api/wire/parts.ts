@@ -1,8 +1,8 @@
 /**
  * Turns parts of bodies into parts of commands: selects, cases, and what PUT and PATCH have in common.
  *
- * The shapes were checked before (checks.ts). Here are the rules that concern several members, so that the engine
- * gets no malformed command.
+ * checks.ts has checked the shapes. This file has the rules that concern several fields, so that the engine gets no
+ * malformed command.
  */
 import { SlctError } from "../../protocol/errors.js";
 import { verbOf } from "../../runs/format/operation.js";
@@ -30,8 +30,8 @@ import { parseTraits } from "./traits.js";
 import { bodyChan, isWhole, plainText, refuse, stateId } from "./values.js";
 
 /**
- * Items of each of `Cancel`, `Make`, `Close`, `Own`, `Disown`, `Spawn`. All later writes wait until an entry is applied, so that must not
- * take long.
+ * The most items in each of `Cancel`, `Make`, `Close`, `Own`, `Disown` and `Spawn`. All later writes wait until an
+ * entry is applied, so one entry must not take long.
  */
 export const extrasMax = 1024;
 const selectIdLengthMax = 256;
@@ -143,28 +143,30 @@ function notBefore(body: CaseBody, where: string): Pick<Extract<Case, { op: "rec
   return body.NotBefore == null ? {} : { notBeforeMs: instantMs(body.NotBefore, `${where}.NotBefore`) };
 }
 
-type CaseMember = "Chan" | "Data" | "At" | "After" | "NotBefore" | "OfRun";
+type CaseField = "Chan" | "Data" | "At" | "After" | "NotBefore" | "OfRun";
 
-/** Refuses members of another `Op`: they are probably a mistake. */
-function forbid(body: CaseBody, where: string, members: readonly CaseMember[]): void {
-  for (const member of members) {
-    if (body[member] != null) refuse(`${where} has ${member}, which its Op does not take.`);
+/** Refuses the fields of another `Op`, because they are probably a mistake. */
+function forbid(body: CaseBody, where: string, fields: readonly CaseField[]): void {
+  for (const field of fields) {
+    if (body[field] != null) refuse(`${where} has ${field}, which its Op does not take.`);
   }
 }
 
-/** JSON of the user: json-reader.ts has kept it as text. */
-export function rawOf(member: unknown): Raw | undefined {
-  return member as Raw | undefined;
+/** Returns JSON of the user, which json-reader.ts has kept as text. */
+export function rawOf(field: unknown): Raw | undefined {
+  return field as Raw | undefined;
 }
 
-/** `null` counts as no value, as in answers: otherwise a client that sends back what it read would change the case. */
-export function valueData(member: unknown): { data?: Raw } {
-  const data = rawOf(member);
+/**
+ * `null` counts as no value, as in responses. Otherwise a client that sends back what it read would change the case.
+ */
+export function valueData(field: unknown): { data?: Raw } {
+  const data = rawOf(field);
   return data === undefined || isNull(data) ? {} : { data };
 }
 
-function carries(member: unknown): boolean {
-  const raw = rawOf(member);
+function carries(field: unknown): boolean {
+  const raw = rawOf(field);
   return raw !== undefined && !isNull(raw);
 }
 
@@ -278,7 +280,7 @@ function parseClose(item: string | CloseItem, where: string): CloseSpec {
   };
 }
 
-/** `AtEnd` and `Evict` are part of every record of their state. */
+/** `AtEnd` and `Evict` are part of every record of their state, so they must stay small. */
 const keptMax = { channels: 8, valueBytes: 1024 } as const;
 
 /** A channel that the engine closes later. */
@@ -304,8 +306,8 @@ export function parseLaterTraits({ AtEnd, ResumeOn, Limit }: ContentBody): {
 }
 
 /** Receivers of a closed channel get `null` by default. */
-export function closeValue(member: unknown): { value?: Raw } {
-  const value = rawOf(member);
+export function closeValue(field: unknown): { value?: Raw } {
+  const value = rawOf(field);
   return value === undefined || isNull(value) ? {} : { value };
 }
 

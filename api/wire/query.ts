@@ -1,5 +1,5 @@
 /**
- * Reads the query and the headers of a request. Numbers out of range are clamped; a text that is not a number is
+ * Reads the query and the headers of a request. Numbers out of range are clamped, and a string that is not a number is
  * refused.
  */
 import type { IncomingMessage } from "node:http";
@@ -57,8 +57,8 @@ function knownName(written: string, known: ReadonlySet<string>): string | undefi
 }
 
 /**
- * A `+` is a space, because browsers, Java and Python write spaces like this and a plus as `%2B`. Only at the beginning,
- * before a digit, somebody has typed a phone number.
+ * A `+` is a space, because browsers, Java and Python write spaces like this, and a plus as `%2B`. The exception is a
+ * `+` at the beginning, before a digit: there somebody has typed a phone number.
  */
 function decode(text: string): string {
   try {
@@ -144,7 +144,7 @@ export function servesOf(query: Query): string[] | undefined {
 
 // ---------------------------------------------------------------------------------------------------------- lists
 
-/** Names in the parameter `types`. */
+/** The most names in the parameter `types`. */
 export const typesMax = 100;
 
 /** A filter of a list. An empty one is ignored. */
@@ -205,7 +205,7 @@ export function workerOf(req: Asked): string {
   return name === undefined ? (req.socket.remoteAddress ?? "a client") : Buffer.from(name, "latin1").toString();
 }
 
-/** For requests in which an address cannot stand for the worker. */
+/** The name of the worker, for requests in which an address cannot stand for it. */
 export function namedWorkerOf(req: Asked): string {
   return req.headers["slct-worker"] ? workerOf(req) : refuse("This request needs the header Slct-Worker.");
 }
@@ -228,7 +228,7 @@ function textHeader(req: Asked, name: string, lengthMax: number): string | undef
 
 /** HTTP allows a list of entity tags. Weak tags, and tags that are not a version, match no state. */
 function versionOf(ifMatch: string): number {
-  // Each checkpoint has this form.
+  // This is the fast path, because each checkpoint sends this form.
   if (/^"\d{1,15}"$/.test(ifMatch)) return Number(ifMatch.slice(1, -1));
   const tag = /(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"/.source;
   if (!new RegExp(`^${tag}([ \\t]*,[ \\t]*${tag})*$`).test(ifMatch)) {

@@ -1,10 +1,12 @@
 /**
- * Turns records of the engine into JSON answers. JSON of users is copied as text, never parsed.
+ * Turns records of the engine into JSON responses. JSON of users is copied as text, never parsed.
  *
- * Only {@link deliveryChunks} shows the lock of a state: it is for the holder.
+ * Only {@link deliveryChunks} shows the lock of a state, because only the holder may know it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { present } from "../../protocol/frozen/present.js";
 import { inboxChannel } from "../../protocol/names.js";
+import { asAsked, noTicket } from "../earlier/gates.js";
 import { shownCase } from "../runs/traits.js";
 import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
 import type { StateDelivery } from "../../select/outcome.js";
@@ -28,7 +30,10 @@ export function stateChunks(state: State, data: Raw | undefined, showsHolder = f
   return out;
 }
 
-/** Most hand-outs leave them out: they stay through its put-back, and would only make it larger. */
+/**
+ * Adds `ResumeOn` and `AtEnd`. Most deliveries leave them out: they stay through a commit, and would only make it
+ * larger.
+ */
 function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
   if (resumeOn !== undefined) out.push(`,"ResumeOn":${JSON.stringify(resumeOn)}`);
   if (atEnd === undefined) return;
@@ -99,24 +104,6 @@ function resultsOf(selects: readonly Select[]): Result[] {
   return selects.flatMap((select) => select.result ?? []).sort((a, b) => a.order - b.order);
 }
 
-/**
- * A take that stands for a send to a gate (select/earlier/gates/) is shown as that send once it has its result. A worker of 0.3.0
- * reads the answer of the gate from the result's `Data`, if the send shows no ticket.
- */
-function asAsked(select: Select): Select {
-  const { cases, result } = select;
-  const earlier = result?.op === "take" && cases[0]?.op === "take" ? cases[0].earlier : undefined;
-  if (!result || !earlier) return select;
-  const { chan, ticket } = earlier;
-  return {
-    ...select,
-    cases: [{ op: "send", chan, data: ticket ?? noTicket }],
-    result: { ...result, op: "send", chan },
-  };
-}
-
-const noTicket = new Uint8Array();
-
 function pushSelect(out: Chunk[], select: Select, before: string): void {
   out.push(`${before}{"ID":${JSON.stringify(select.id)},"Cases":[`);
   select.cases.forEach((one, i) => pushCase(out, one, i > 0 ? "," : ""));
@@ -150,8 +137,8 @@ function pushCase(out: Chunk[], one: Case, before: string): void {
 
 function pushTake(out: Chunk[], { needs, as, evict, isRevocable, notBeforeMs }: Take): void {
   if (evict) out.push(`,"Evict":{"Chan":${JSON.stringify(evict.chan)},"Value":`, evict.value ?? "null", "}");
-  const members = { Needs: needs.map(needOut), As: as, Revocable: isRevocable, NotBefore: notBeforeMs };
-  out.push(`,${JSON.stringify(members).slice(1)}`);
+  const fields = { Needs: needs.map(needOut), As: as, Revocable: isRevocable, NotBefore: notBeforeMs };
+  out.push(`,${JSON.stringify(fields).slice(1)}`);
 }
 
 /** A page of the journal of a state. */
@@ -190,21 +177,21 @@ function pushResult(out: Chunk[], result: Result, before: string): void {
 
 export function putResponseOut(response: PutResponse): PutAnswerOut {
   const { lease, spawned } = response;
-  return {
+  return present({
     ID: response.id,
     Status: response.status,
     Version: response.version,
     CreatedAt: response.createdAtMs,
     UpdatedAt: response.updatedAtMs,
-    ...(response.life !== undefined && { Life: response.life }),
-    ...(response.journalLength !== undefined && { JournalLength: response.journalLength }),
-    ...(lease && { Lock: lease.token, LockUntil: lease.untilMs, Attempt: lease.attempt }),
-    ...(spawned && {
-      Spawned: spawned.map((one) =>
-        "code" in one ? { ID: one.id, Code: one.code } : { ID: one.id, Status: one.status, Version: one.version },
-      ),
-    }),
-  };
+    Life: response.life,
+    JournalLength: response.journalLength,
+    Lock: lease?.token,
+    LockUntil: lease?.untilMs,
+    Attempt: lease?.attempt,
+    Spawned: spawned?.map((one) =>
+      "code" in one ? { ID: one.id, Code: one.code } : { ID: one.id, Status: one.status, Version: one.version },
+    ),
+  });
 }
 
 export function channelOut(chan: Chan, oldestWaiterMs?: number): ChannelOut {

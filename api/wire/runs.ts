@@ -1,6 +1,6 @@
 /**
- * Checks the bodies of the routes for runs, and gives them the form that runs/ takes. What becomes a member of a state, such as a
- * priority or a callback, is checked there.
+ * Checks the bodies of the routes for runs, and gives them the form that runs/ takes. What becomes a field of a state,
+ * such as a priority or a callback, is checked by the routes for states.
  */
 import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
@@ -49,7 +49,8 @@ export function forkOf({ ID, From, CodeVersion, Force }: BodyOf<"PreviewForkBody
 }
 
 export function outcomeOf(body: BodyOf<"SettleBody">): Completion {
-  const [value, error = null] = [valueOf(body.Value, "Value"), valueOf(body.Error, "Error")];
+  const value = valueOf(body.Value, "Value");
+  const error = valueOf(body.Error, "Error") ?? null;
   if (error === null && value !== undefined) return { value };
   if (error === null || value != null)
     refuse('Give either Value or Error. For a step without a result, send "Value": null.');
@@ -119,10 +120,10 @@ function textsOf(raw: unknown, where: string): Record<string, string> | undefine
 
 // ------------------------------------------------------------------------------------------------------- values of users
 
-/** Shorter numbers always survive. */
+/** Only a number with 16 digits or an exponent can be rounded, so other JSON needs no check. */
 const mayRound = /[\d.]{16}|\d[eE]/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|(\d[\d.]*)(?:[eE][+-]?\d+)?/g;
-/** With so many digits every double can be written. */
+/** Every double can be written with this many digits. */
 const digitsMax = 17;
 
 /**
@@ -143,12 +144,12 @@ export function valueOf(raw: unknown, where: string): Json | undefined {
 
 function isExact(value: number, written: string): boolean {
   if (written === "") return true;
-  // JSON.stringify writes it as a whole number, which no body may have.
+  // JSON.stringify writes a number below 1e21 as a whole number, and no body may have an unsafe whole number.
   if (written.length > digitsMax || (value > Number.MAX_SAFE_INTEGER && value < 1e21)) return false;
   return [value.toExponential(), value.toExponential(written.length - 1)].some((one) => digitsOf(one) === written);
 }
 
-/** The significant ones. */
+/** The significant digits of a number. */
 function digitsOf(number: string): string {
   return /[1-9](\d*[1-9])?/.exec(number.replace(/e.*|\./g, ""))?.[0] ?? "";
 }

@@ -1,6 +1,6 @@
 /**
- * What a state keeps across put-backs: labels, priority and the limit of attempts. The engine has a label as the text
- * `name=value`.
+ * What a state keeps across commits: labels, priority and the maximum of attempts. The engine stores a label as the
+ * string `name=value`.
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Traits } from "../../select/command.js";

@@ -40,7 +40,10 @@ export function bodyChan(value: unknown, where: string): string {
   return value;
 }
 
-/** The user of a run has named an inbox or a stream, and knows nothing of its channel. */
+/**
+ * Explains a channel name that is too long in terms of its run, because the user has named an inbox or a stream, and
+ * knows nothing of its channel.
+ */
 function checkLengthInRun(chan: string, code: "bad_id" | "bad_request"): void {
   const excess = Buffer.byteLength(chan) - chanBytesMax;
   const id = excess > 0 && excess < chanBytesMax ? ownerOf(chan) : undefined;

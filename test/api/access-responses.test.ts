@@ -1,5 +1,5 @@
 /**
- * What a token gets back: no name, value or remembered answer of others, and its own first response also at its limits.
+ * What a token gets back: no name, value or remembered response of others, and its own first response also at its limits.
  */
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import type { PutCommand } from "../../select/command.js";

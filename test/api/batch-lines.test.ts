@@ -30,7 +30,7 @@ test("each request has one line, also if its JSON had several", async () => {
   expect(await ask(requests)).toEqual([200, 404, 400, 400, 400, 409]);
 });
 
-test("requests and unsent answers have limits", async () => {
+test("requests and unsent responses have limits", async () => {
   expect(await ask(Array<object>(101).fill(get("x")))).toEqual([400]);
   await ask([put("large", { Data: "x".repeat(900_000) })]);
   expect(await ask(Array<object>(7).fill(get("large")))).toEqual([200, 200, 200, 200, 200, "repeat", "repeat"]);

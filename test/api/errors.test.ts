@@ -43,7 +43,7 @@ describe("errors", () => {
     }
   });
 
-  test("answers are counted by route, method and code", async () => {
+  test("responses are counted by route, method and code", async () => {
     await http.get(statePath(unique("counted")));
     const metrics = (await http.get("/metrics")).text;
     expect(metrics).toMatch(/slct_http_answers_total\{route="\/state\/:id",method="GET",code="not_found"\} \d+/);

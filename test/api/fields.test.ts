@@ -82,10 +82,10 @@ describe("what has no effect", () => {
     ...{ Lock: "t", LockUntil: 5, Attempt: 1, CreatedAt: 1, UpdatedAt: 1, LastError: "x", LastDetails: { Dta: 1 } },
   };
   test.each<[string, BodyName, object, string]>([
-    ["an answer that is put back", "PutBody", response, "ID Data Selects Vars Lock"],
-    ["an answer in a PATCH", "PatchBody", response, "ID Data Vars Lock"],
-    ["an answer in a heartbeat", "LockBody", response, "Lock"],
-    ["an answer in a DELETE", "HolderBody", { ...response, Lock: undefined }, ""],
+    ["a response that is committed", "PutBody", response, "ID Data Selects Vars Lock"],
+    ["a response in a PATCH", "PatchBody", response, "ID Data Vars Lock"],
+    ["a response in a heartbeat", "LockBody", response, "Lock"],
+    ["a response in a DELETE", "HolderBody", { ...response, Lock: undefined }, ""],
     ["a result of a select", "PutBody", inSelect({ Result: { Selcts: 1 } }), "Selects"],
     ["names of its own", "PutBody", { Data: 1, Note: 1, Tags: [], Type: 1, Date: 1 }, "Data"],
     ["names inside of Data", "PutBody", { Data: { Selcts: 1, data: 1, Data: 1 } }, "Data"],

@@ -11,7 +11,7 @@ const closes: End = (client) => client.destroy();
 test.each<[string, string[], End, string[]]>([
   ["the client closes it", ["w", "w"], closes, ["w"]],
   ["the client resets it", ["w", "w"], (client) => client.resetAndDestroy(), ["w"]],
-  ["it had a single pulse", ["w"], closes, []],
+  ["it had a single heartbeat", ["w"], closes, []],
   ["a proxy uses it for several workers", ["w", "v"], closes, []],
   ["the client asked for its end", ["w", "w\r\nConnection: close"], () => undefined, []],
   ["the node closes it", ["w", "w"], (_, server) => server.end(), []],

@@ -1,5 +1,5 @@
 /**
- * The OpenAPI document: complete, closed under its references, true to the routes and to real answers.
+ * The OpenAPI document: complete, closed under its references, true to the routes and to real responses.
  */
 import { basename } from "node:path";
 import { Ajv } from "ajv";
@@ -95,7 +95,7 @@ describe("examples are right", () => {
   });
 });
 
-describe("real answers have the shape that is documented", () => {
+describe("real responses have the shape that is documented", () => {
   const ajv = new Ajv({ allowUnionTypes: true, strict: false });
   ajv.addFormat("uri-reference", true);
   ajv.addSchema({ $id: "slct", components: { schemas: { ...bodySchemas, ...closed() } } });

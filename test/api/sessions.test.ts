@@ -185,7 +185,7 @@ test("a member that fails is named in the error, and once in the log", async () 
   expect(logged).toEqual([expect.stringContaining('"event":"session_relay"')]);
 });
 
-test("a member that does not answer is given up", async () => {
+test("a member that does not respond is given up", async () => {
   const url = await member(() => void vi.advanceTimersByTime(10_000));
   const { place } = await serve({ memberUrl: () => url });
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

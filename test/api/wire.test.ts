@@ -167,7 +167,7 @@ describe("a delivery", () => {
     ['{"status":"ok"}', "bad_request"],
     ['{"Status":"done"}', "bad_request"],
     ['{"ID":"a/b"}', "bad_request"],
-  ])("a callback that answers %j is refused", (body, code) => {
+  ])("a callback that responds with %j is refused", (body, code) => {
     expect(outcome(() => parseReturned(state, raw(body)))).toBe(code);
   });
 
@@ -183,7 +183,7 @@ describe("a delivery", () => {
     ['"OK"', "a text"],
     ["true", "a value"],
     ["<html></html>", "a page"],
-  ])("%s, as %s answers, is no state and ends no process", (body) => {
+  ])("%s, as %s responds, is no state and ends no run", (body) => {
     expect(outcome(() => parseReturned(state, raw(body)))).toMatch(/^bad_(request|json)$/);
   });
 
@@ -200,7 +200,7 @@ describe("a delivery", () => {
     ['{"Data":1}', "http://x/"],
     ['{"Data":1,"Callback":null}', undefined],
     ['{"Data":1,"Callback":{"Type":1,"URI":"http://y/"}}', "http://y/"],
-  ])("a callback that answers %j goes on at %s", (body, uri) => {
+  ])("a callback that responds with %j goes on at %s", (body, uri) => {
     expect((parseReturned(state, raw(body)) as PutCommand).callback?.uri).toBe(uri);
   });
 

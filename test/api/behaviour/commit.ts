@@ -12,7 +12,7 @@ async function heldWithWaiting(): Promise<{ id: string; chan: string; held: Body
 }
 const kept = (chan: string) => select("2", recv(chan));
 
-describe("§2 put back", () => {
+describe("§2 commit", () => {
   test("200 with the lock in the body or in the header Slct-Lock", async () => {
     for (const inHeader of [false, true]) {
       const { id, chan, held } = await heldWithWaiting();

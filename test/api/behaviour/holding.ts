@@ -17,7 +17,7 @@ describe("§3 poll", () => {
     expect([response.status, response.text]).toEqual([200, "[]"]);
   });
 
-  test("a wait that ends answers []", async () => {
+  test("a wait that ends returns []", async () => {
     expect(await poll(unique("none"), "&wait=0.05")).toEqual([]);
   });
 
@@ -105,7 +105,7 @@ describe("§3 lock", () => {
     expectProblem(await beat("30"), 400, "bad_request");
   });
 
-  test("without a lock it takes a lease by hand and answers the whole state", async () => {
+  test("without a lock it takes a lease by hand and returns the whole state", async () => {
     const id = unique("hand");
     await http.put(id, { Data: 1, Selects: [parked("1")] });
     const taken = await http.post(`${statePath(id)}/lock`, { For: 60 });
@@ -145,7 +145,7 @@ describe("§3 lock", () => {
     expect((await http.take(id)).Attempt).toBe(1);
   });
 
-  test("giving it back with a delay: not delivered before", async () => {
+  test("releasing it with a delay: not delivered before", async () => {
     const id = unique("delay");
     const held = await http.held(id);
     await http.delete(`${statePath(id)}/lock?delay=0.3`, undefined, { headers: { "Slct-Lock": held.Lock ?? "" } });
@@ -261,7 +261,7 @@ describe("§3 pause and resume", () => {
     expect((await http.call("POST", "/state/resume", byHand)).body).toMatchObject({ Resumed: 1 });
   });
 
-  test("a running holder may still put back", async () => {
+  test("a running holder may still commit", async () => {
     const id = unique("paused");
     const held = await http.held(id);
     await http.call("PUT", `${statePath(id)}/pause`);
@@ -283,7 +283,7 @@ describe("§3 pause and resume", () => {
   });
 
   test(
-    "delivered too often without being put back: paused; resume resets the attempts",
+    "delivered too often without being committed: paused; resume resets the attempts",
     { timeout: 60_000 },
     async () => {
       const id = unique("attempts");

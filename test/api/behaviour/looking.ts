@@ -9,7 +9,7 @@ describe("§3 GET", () => {
     expectProblem(await http.get(statePath(unique("none"))), 404, "not_found");
   });
 
-  test("wait with until answers when the status is reached", async () => {
+  test("wait with until responds when the status is reached", async () => {
     const [id, chan] = [unique("until"), unique("chan")];
     await http.put(id, { Selects: [select("1", recv(chan))] });
     const waiting = http.get(`${statePath(id)}?wait=10&until=pending`);
@@ -17,7 +17,7 @@ describe("§3 GET", () => {
     expect((await waiting).body).toMatchObject({ Status: "pending" });
   });
 
-  test("wait with after answers when the version is newer", async () => {
+  test("wait with after responds when the version is newer", async () => {
     const [id, chan] = [unique("after"), unique("chan")];
     await http.put(id, { Selects: [select("1", recv(chan))] });
     const waiting = http.get(`${statePath(id)}?wait=10&after=1`);
@@ -54,7 +54,7 @@ describe("§3 GET", () => {
     expect((await http.get(statePath(id), { headers: { "If-None-Match": "*" } })).status).toBe(304);
   });
 
-  test("HEAD answers as GET, without a body", async () => {
+  test("HEAD responds as GET, without a body", async () => {
     const id = unique("head");
     await http.put(id, { Selects: [parked("1")] });
     const [head, get] = [await http.call("HEAD", statePath(id)), await http.get(statePath(id))];

@@ -148,7 +148,7 @@ describe("§2 in the same entry", () => {
     expect(one.text).toBe(other.text);
   });
 
-  test("?wait that ends gives the ordinary answer", async () => {
+  test("?wait that ends gives the ordinary response", async () => {
     const response = await http.put(unique("quiet"), { Selects: [parked("1")] }, { query: "?wait=0.05" });
     expect(response.status).toBe(201);
     expect(response.body).toMatchObject({ Status: "waiting", Version: 1 });

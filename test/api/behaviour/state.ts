@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { expectProblem, http, parked, ready, recv, select, send, statePath, unique } from "./client.js";
 
 describe("§1 state", () => {
-  test("a state without a result is waiting, with one pending, delivered running, put back without selects done", async () => {
+  test("a state without a result is waiting, with one pending, delivered running, committed without selects done", async () => {
     const [id, chan] = [unique("state"), unique("chan")];
     expect((await http.put(id, { Selects: [select("1", recv(chan))] })).body).toMatchObject({
       Status: "waiting",
@@ -86,7 +86,7 @@ describe("§1 state", () => {
 });
 
 describe("§1 select and case", () => {
-  test("ops are accepted as numbers and names and answered as numbers", async () => {
+  test("ops are accepted as numbers and names and returned as numbers", async () => {
     const id = unique("ops");
     const At = Date.now() + 3_600_000;
     const Cases = [

@@ -85,7 +85,7 @@ export const bodyRows: readonly Row[] = [
     },
   },
   {
-    name: "H12 Expect: 100-continue is otherwise answered with 100, then 201",
+    name: "H12 Expect: 100-continue is otherwise acknowledged with 100, then 201",
     run: async ({ port }) => {
       const socket = connect(port, "127.0.0.1");
       socket.write(put(unique("h12"), `${json}Expect: 100-continue\r\nContent-Length: 2\r\n${last}`));

@@ -1,5 +1,5 @@
 /**
- * Connections: many requests on one, none on one, and what answers give away. Rows H13–H16 of the security list.
+ * Connections: many requests on one, none on one, and what responses give away. Rows H13–H16 of the security list.
  */
 import { connect } from "node:net";
 import { expect } from "vitest";
@@ -37,7 +37,7 @@ export const connectionRows: readonly Row[] = [
     },
   },
   {
-    name: "H14 a connection without a request is closed without an answer: the client would take it for that of its next one",
+    name: "H14 a connection without a request is closed without a response: the client would take it for that of its next one",
     run: async (service) => expect((await raw(service, "")).text).toBe(""),
   },
   {
@@ -66,7 +66,7 @@ export const connectionRows: readonly Row[] = [
     },
   },
   {
-    name: "H16 an ID cannot inject a header; answers are neither sniffed nor stored",
+    name: "H16 an ID cannot inject a header; responses are neither sniffed nor stored",
     run: async (service) => {
       const { http } = service;
       const response = await raw(service, `GET /state/a%0d%0aX-Injected:%201 HTTP/1.1\r\n${host}${last}`);
@@ -80,7 +80,7 @@ export const connectionRows: readonly Row[] = [
     },
   },
   {
-    name: "garbage behind a request that waits ends the connection and the wait, without an answer",
+    name: "garbage behind a request that waits ends the connection and the wait, without a response",
     run: async (service) => {
       const poll = `GET /state/poll?wait=60&prefix=${unique("g")} HTTP/1.1\r\n${host}\r\n`;
       const response = await raw(service, `${poll}\u0001\u0002`);

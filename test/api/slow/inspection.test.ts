@@ -82,7 +82,7 @@ describe("inspection", () => {
     expect((await http.get("/state/a/history")).status).toBe(404);
   });
 
-  test("earlier partners make a circle, which is reported once, until a value breaks it", async () => {
+  test("earlier partners make a deadlock, which is reported once, until a value breaks it", async () => {
     await deadlock("a", "b");
     await start("c", recv("shop/x"));
     expect(await findings()).toMatchObject([{ Kind: "circle", Members: ["a", "b"] }]);
@@ -91,7 +91,7 @@ describe("inspection", () => {
     expect(await findings()).toEqual([]);
   });
 
-  test("owners and names make a circle without any traffic", async () => {
+  test("owners and names make a deadlock without any traffic", async () => {
     await http.put("a", { Own: ["booked"], Selects: [select("1", recv("from-b"))] });
     await start("b", send("c/in", 1));
     await start("c", recv("booked"));
@@ -99,7 +99,7 @@ describe("inspection", () => {
   });
 
   test.each(["input", "c/out"])(
-    "it is no circle if a member also listens to %s, where somebody can act",
+    "it is no deadlock if a member also listens to %s, where somebody can act",
     async (chan) => {
       await start("c", recv("input"));
       await http.send("input", 1);
@@ -109,7 +109,7 @@ describe("inspection", () => {
     },
   );
 
-  test("a circle with a timer is a finding only when it is old", async () => {
+  test("a deadlock with a timer is a finding only when it is old", async () => {
     await deadlock("a", "b", { Op: 3, At: 4e12 });
     expect((await why("a")).Circle?.Until).toBe(4e12);
     expect(await findings()).toEqual([]);
@@ -162,7 +162,7 @@ describe("inspection", () => {
     expect([...first.Timers, ...rest.Timers].map(({ ID }) => ID)).toEqual(["order-4", "order-3"]);
   });
 
-  test("a long circle is found, and a search that ends early says so", async () => {
+  test("a long deadlock is found, and a search that ends early says so", async () => {
     for (const [name, size] of Object.entries({ ring: 300, huge: 2500 }))
       for (let n = 0; n < size; n++) {
         const cases = [{ op: "recv", chan: `${name}${(n + 1) % size}/out` } as const];
