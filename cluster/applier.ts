@@ -23,7 +23,7 @@ export interface AppliedEntry {
 }
 
 export interface ApplierContext {
-  /** Synchronous, in log order; the store already reflects the entry. */
+  /** Called synchronously, in log order. The store already reflects the entry. */
   onApplied(entry: AppliedEntry): void;
   /** An entry changed the members; the record is in the store. */
   onConfiguration(configuration: Configuration, at: { readonly index: number; readonly term: number }): void;
@@ -40,10 +40,10 @@ export interface ApplierParts {
   readonly context?: ApplierContext;
 }
 
-/** To decode an entry of more bytes is a step of its own. */
+/** Decoding an entry of more bytes takes long, so it is a step of its own. */
 const longBytes = 64 * 1024;
 
-/** Origin of commands that no node proposed: they follow from another entry. */
+/** The origin of commands that no node proposed, because they follow from another entry. */
 const nobody: Origin = { node: "", epoch: 0, seq: 0 };
 
 export class Applier {
@@ -51,7 +51,7 @@ export class Applier {
   readonly #machine: Machine;
   readonly #context: ApplierContext | undefined;
   #nowMs: number;
-  /** As of the last applied entry. */
+  /** The removed members, as of the last applied entry. */
   #removed: ReadonlySet<NodeId>;
 
   constructor(parts: ApplierParts) {

@@ -1,6 +1,6 @@
 /**
- * What a replica is made from, and its rooms, built in an order in which each finds those that it needs. What a room calls back goes
- * through the host, so nothing here waits for something that is built later.
+ * The parts from which a replica is made, and its rooms: the subfolders of cluster/. Each room is built after those
+ * that it needs. A room calls back only through the context, so nothing here waits for something that is built later.
  */
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
@@ -42,16 +42,16 @@ import { Sweeper } from "./values/sweeper.js";
 import type { Restore } from "../select/restore.js";
 import type { ValuesTarget } from "./values/value-store.js";
 
-/** What the program around a node gives it, and is told by it. */
+/** What the program around a node gives to it, and the functions with which the node informs that program. */
 export interface NodeHooks {
   readonly version: string;
   readonly logger: Logger;
   readonly registry: Registry;
   /** The files that the program reads again while the node runs. */
   readonly files?: () => FileStatus;
-  /** Wire JSON of a hand-out, for callbacks. */
+  /** Renders a delivery as the JSON of the API, for callbacks. */
   readonly render: (delivery: StateDelivery, restore: Restore | undefined) => Buffer;
-  /** A state returned by a callback, as a put-back. @throws SlctError */
+  /** Turns the state that a callback has returned into a commit. @throws SlctError */
   readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** The node must end: nothing that was in flight is acknowledged. */
   readonly onFatal: (error: unknown) => void;
@@ -69,11 +69,11 @@ export interface NodeHooks {
   readonly raftLimits?: Partial<RaftLimits>;
 }
 
-/** Storage and engine, open. */
+/** The storage and the engine of a node, after they have been opened. */
 export interface Opened {
   readonly identity: Identity;
   readonly instances: Instances;
-  /** Absent: they are kept in memory. */
+  /** The refusals by other members. Absent: they are kept in memory. */
   readonly refusals?: Refusals;
   /** Stores `Identity.seed`; absent: nothing is on a disk. */
   readonly keepSeed?: (seed: string) => void;
@@ -216,7 +216,7 @@ function createHealth(
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
     onError: (error) => context.onFatal(error),
   });
-  // Over when the node starts again with the records of another one.
+  // This alarm ends when the node restarts with a snapshot of another member.
   if (needsSnapshot) health.alarms.raise("store_damaged", lostText);
   return health;
 }

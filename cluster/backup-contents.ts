@@ -32,7 +32,10 @@ export function ancestorsOf({ restoredFrom }: Partial<Settings>): string[] {
   return restoredFrom?.split(" ") ?? [];
 }
 
-/** False for a key in encoded data that neither this cluster nor an ancestor has made: it is most likely quoted text. */
+/**
+ * Whether the records certainly need this value. A key in encoded data that neither this cluster nor an ancestor has
+ * made is most likely quoted text.
+ */
 export function isCertain({ key, isEncoded }: Need, { owner, settings }: Contents): boolean {
   return !isEncoded || [ownerText(owner), ...ancestorsOf(settings)].includes(ownerText(makerOf(key)));
 }

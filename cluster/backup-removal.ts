@@ -1,8 +1,9 @@
 /**
  * Removes the continuous backup of a cluster that no longer runs, and its large values.
  *
- * A stopped cluster cannot be told from a dead one. It uploads a new backup when it returns, but its values would be lost.
- * So they go only if a restored cluster has taken its place, and each one stays as long as another backup needs it.
+ * A stopped cluster cannot be told from a dead one. It uploads a new backup when it returns, but its large values would
+ * be lost. So the values are deleted only if a restored cluster has replaced it, and each stays as long as another
+ * backup needs it.
  */
 import type { ObjectStore } from "./object-store/store.js";
 import type { Key } from "../protocol/large-values.js";
@@ -35,7 +36,7 @@ export interface Removed {
   /** Objects of the backup. */
   readonly objects: number;
   readonly values: number;
-  /** How many large values have stayed, by the reason. It completes "because …". */
+  /** How many large values have stayed, for each reason. A reason completes the phrase "because …". */
   readonly kept: ReadonlyMap<string, number>;
 }
 
@@ -43,11 +44,11 @@ export interface Removed {
 interface Survey {
   readonly owner: Owner;
   readonly settings: Partial<Settings>;
-  /** The IDs of the values that it names. */
+  /** The IDs of the values that the backup names. */
   readonly named: ReadonlySet<number>;
-  /** Those of them that are not in its own folder. */
+  /** The IDs of those values that are not in the backup's own folder. */
   readonly lacking: ReadonlySet<number>;
-  /** The clusters from which it was restored, or whose values it names. */
+  /** The clusters from which this cluster was restored, or whose values it names. */
   readonly sources: ReadonlySet<string>;
 }
 
@@ -66,11 +67,15 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const newest = (await folder.snapshots()).at(-1);
   const settings = newest && (await settingsOf(folder, newest).catch(ignoreBackupError));
   const stores = storesOf(removal, settings?.valuesTo);
-  const places: ObjectStore[] = [];
-  for (const one of stores) if (await hasObjects(one, valuesPrefixOf(clusterId), signal)) places.push(one);
-  if (places.length === 0 && !(await hasObjects(store, `${clusterId}/`, signal))) await findBackup(removal);
+  const valueStores: ObjectStore[] = [];
+  for (const one of stores) if (await hasObjects(one, valuesPrefixOf(clusterId), signal)) valueStores.push(one);
+  if (valueStores.length === 0 && !(await hasObjects(store, `${clusterId}/`, signal))) await findBackup(removal);
   const { mark } = folder;
-  const asked = places.map((place) => ({ store: place, key: valuesPrefixOf(clusterId) + questionName, signal }));
+  const asked = valueStores.map((valueStore) => ({
+    store: valueStore,
+    key: valuesPrefixOf(clusterId) + questionName,
+    signal,
+  }));
   const [isWritten, ...areUsed] = await Promise.all([
     isStillWritten(folder, newest),
     ...asked.map((mailbox) => hasResponse(mailbox, { mark })),
@@ -89,13 +94,13 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
       `no other backup at this URL was restored from cluster ${clusterId}, so ${folder.url} may have the only copy of its runs. ` +
         `Check that the new cluster has them. If it has, or you do not need them, add --force`,
     );
-  const hasValues = places.length > 0 || (await listCopies(folder).next()).done !== true;
+  const hasValues = valueStores.length > 0 || (await listCopies(folder).next()).done !== true;
   const others = await surveyAll(hasValues ? backups : []);
   if (!isForced) await checkCopies(folder, others);
   const objects = await deleteObjects(folder);
   const removed = { objects, values: 0, kept: new Map<string, number>() };
-  for (const place of places) await deleteValues(place, { removal, mark, others, isUsed }, removed);
-  for (const place of isUsed ? [] : stores) await place.delete(`${clusterId}/${anchorName}`, { signal });
+  for (const valueStore of valueStores) await deleteValues(valueStore, { removal, mark, others, isUsed }, removed);
+  for (const valueStore of isUsed ? [] : stores) await valueStore.delete(`${clusterId}/${anchorName}`, { signal });
   return removed;
 }
 
@@ -120,7 +125,7 @@ async function hasObjects(store: ObjectStore, prefix: string, signal: AbortSigna
   return (await store.list(prefix, { signal })[Symbol.asyncIterator]().next()).done !== true;
 }
 
-/** A node of 0.4.0 answers no question, so this also watches the end of the log. */
+/** Not every node responds to a question, so this also watches whether the log in the backup grows. */
 async function isStillWritten(folder: BackupFolder, newest: SnapshotId | undefined): Promise<boolean> {
   const end = await folder.lastLog(newest?.index ?? 0);
   if (await hasResponse(folder.mailbox, { mark: folder.mark })) return true;
@@ -149,7 +154,10 @@ async function surveyAll(backups: readonly Found[]): Promise<Others> {
   return { surveys, doubt };
 }
 
-/** Inherited values are in the oldest snapshot. The newest one and the log behind it have those of the present. */
+/**
+ * Finds the values that a backup names. Inherited values are in its oldest snapshot, and today's values are in the
+ * newest snapshot and the log behind it.
+ */
 async function survey(clusterId: string, folder: BackupFolder): Promise<Survey> {
   const snapshots = await folder.snapshots();
   const named = new Set<number>();
@@ -202,7 +210,7 @@ async function checkCopies(folder: BackupFolder, { surveys }: Others): Promise<v
   }
 }
 
-/** @returns their number */
+/** @returns the number of deleted objects */
 async function deleteObjects(folder: BackupFolder): Promise<number> {
   let count = 0;
   async function* namesBelow(prefix: string): AsyncGenerator<string> {
@@ -220,24 +228,24 @@ interface Judged {
   /** Undefined if the backup is gone. */
   readonly mark: string | undefined;
   readonly others: Others;
-  /** A running cluster has answered in the folder of the values. */
+  /** A running cluster has responded in the folder of the values. */
   readonly isUsed: boolean;
 }
 
 async function deleteValues(
-  place: ObjectStore,
+  valueStore: ObjectStore,
   judged: Judged,
   removed: { values: number; kept: Map<string, number> },
 ) {
   const { clusterId, signal } = judged.removal;
   const taken = new Map<Survey, ReadonlySet<number>>();
-  for (const other of judged.others.surveys) taken.set(other, await takenBy(other.owner, place, signal));
-  await forEachAhead(place.list(valuesPrefixOf(clusterId), { signal }), objectsAtOnce, async ({ key: name }) => {
+  for (const other of judged.others.surveys) taken.set(other, await takenBy(other.owner, valueStore, signal));
+  await forEachAhead(valueStore.list(valuesPrefixOf(clusterId), { signal }), objectsAtOnce, async ({ key: name }) => {
     const owner = ownerAt(name);
     if (owner === undefined) return;
     const key = keyAt(name);
     const reason = reasonToKeep(owner, judged) ?? (key && reasonOfNeed(owner, key, taken));
-    if (reason === undefined) await place.delete(name, { signal });
+    if (reason === undefined) await valueStore.delete(name, { signal });
     if (key === undefined) return;
     if (reason === undefined) removed.values++;
     else removed.kept.set(reason, (removed.kept.get(reason) ?? 0) + 1);
@@ -261,7 +269,8 @@ function reasonOfNeed(owner: Owner, key: Key, taken: ReadonlyMap<Survey, Readonl
   for (const [other, ids] of taken) {
     // The cluster that has made a value reads it in its own folder.
     if (ownerText(makerOf(key)) === ownerText(other.owner)) continue;
-    // A restore gives the new cluster its values. A cluster that 0.4.0 has restored reads them here until it has taken them.
+    // A restore normally copies the values to the new cluster. Otherwise that cluster reads them here until it has
+    // taken them over.
     const hasOwn = ids.has(id) || (ancestorsOf(other.settings).includes(ownerText(owner)) && !other.lacking.has(id));
     if (other.named.has(id) && !hasOwn)
       return `cluster ${other.owner.clusterId} or its backup needs them. Repeat this command after its next sweep`;

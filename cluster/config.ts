@@ -10,7 +10,7 @@ export interface NodeConfig {
   readonly dataDir: string;
   /** This node, and at the first start of a cluster its other members. Later starts ignore the others. */
   readonly members: readonly Address[];
-  /** At the first start: this node joins a cluster that exists. */
+  /** Whether this node joins an existing cluster. It counts only at the first start. */
   readonly join: boolean;
   /** How many of `members` must meet to found the cluster (members/founding.ts). Default: a majority. */
   readonly founding?: "majority" | "all";
@@ -27,10 +27,12 @@ export interface NodeConfig {
   readonly requestTimeoutMs: number;
   /** After so long without a leader, requests are refused at once with `no_leader`. */
   readonly leaderGraceMs: number;
-  /** Proposals of this node that are not yet answered: number and bytes. Beyond them 503 `overloaded`. */
+  /**
+   * The most proposals of this node without a response, in number and in bytes. Further requests get 503 `overloaded`.
+   */
   readonly proposalsMax: number;
   readonly proposalBytesMax: number;
-  /** Requests of this node that wait: polls, plain requests, watches. Beyond them 503 `overloaded`. */
+  /** The most requests that wait at this node: polls, plain requests and watches. Further ones get 503 `overloaded`. */
   readonly waitsMax: number;
   readonly settings: Settings;
   /** Absent: `settings` replace those of the cluster as they are. */
@@ -51,7 +53,7 @@ export interface NodeConfig {
   readonly isOpen?: boolean;
 }
 
-/** The options that protect data, as far as the node was given them. An empty text switches a store or a key off. */
+/** The options that protect data, as far as the node was given them. An empty string switches a store or a key off. */
 export type Protection = Partial<
   Pick<
     Settings,
@@ -62,7 +64,7 @@ export type Protection = Partial<
 export interface CallbackConfig {
   /** Calls of this node in flight at once; 0 turns the dispatcher off. */
   readonly slots: number;
-  /** Of these, calls to one URL. Default: as many as leave room for others. */
+  /** The most of those calls to one URL. Default: as many as leave room for others. */
   readonly urlSlots?: number;
   /** Deadline of one call; shorter than the lease. */
   readonly timeoutMs: number;

@@ -1,8 +1,9 @@
 /**
  * The loop of a node: takes what Raft decided, writes it to the log, sends it, and applies what is committed.
  *
- * Everything that arrives during a write goes into the next one, so one sync serves many requests (group commit). The leader sends entries
- * to its followers while it writes them itself; answers leave only after the write (Raft dissertation 10.2.1).
+ * Everything that arrives during a write goes into the next one, so one sync serves many requests (group commit). The
+ * leader sends entries to its followers while it writes them itself. Responses leave only after the write (Raft
+ * dissertation 10.2.1).
  */
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { Raft } from "../raft/raft.js";
@@ -48,13 +49,13 @@ export interface DriverParts extends ApplierParts {
 }
 
 /**
- * Limits of one step of applying; the rest waits for the next turn. So a node still answers heartbeats when it has much to catch up with,
- * or one entry that asks for much.
+ * The limits of one step of applying. The rest waits for the next turn, so a node still responds to heartbeats when it
+ * has much to catch up with, or one entry that asks for much.
  */
 const applyEntriesMax = 256;
 const applyMsMax = 4;
 
-/** After so long the disk counts as stuck, and its node must not go on as the leader. */
+/** After this time the disk counts as stuck, and its node must not continue as the leader. */
 const slowWriteMsMax = 2500;
 
 export class Driver {
@@ -72,7 +73,7 @@ export class Driver {
   /** When the write under way began. */
   #writingSinceMs: number | undefined;
   #closed = false;
-  /** Committed, and not yet applied from `#applyFrom` on. */
+  /** The committed entries. Those from `#applyFrom` on are not applied yet. */
   #committed: readonly Entry[] = [];
   #applyFrom = 0;
   /** The rest of the work on the entry at `#applyFrom`, once that has begun. */
@@ -104,8 +105,8 @@ export class Driver {
   }
 
   /**
-   * Called with every tick. A slow write holds up the turn, but not messages that do not depend on it: heartbeats go on, so the leader is
-   * not replaced.
+   * Called with every tick. A slow write holds up the turn, but not the messages that do not depend on it. So
+   * heartbeats continue, and the leader is not replaced.
    */
   sendMeanwhile(): void {
     const sinceMs = this.#writingSinceMs;
@@ -148,7 +149,7 @@ export class Driver {
     const write = this.#write(ready);
     if (write !== undefined) this.#writingSinceMs = startedMs;
     try {
-      if (!this.#isBehind) [this.#committed, this.#applyFrom] = [ready.committed, 0];
+      if (!this.#isBehind) this.#applyNext(ready.committed);
       this.#apply();
       if (ready.reads.length > 0) this.#context.onReads(ready.reads);
       if (write !== undefined) await this.#applyDuring(write);
@@ -187,6 +188,12 @@ export class Driver {
     }
   }
 
+  /** Sets the entries to apply next. Call it only when all earlier ones are applied. */
+  #applyNext(entries: readonly Entry[]): void {
+    this.#committed = entries;
+    this.#applyFrom = 0;
+  }
+
   #write(ready: Ready): Promise<void> | undefined {
     if (ready.hardState === undefined && ready.entries.length === 0) return undefined;
     const { hardState, entries } = ready;
@@ -207,7 +214,7 @@ export class Driver {
       this.#steps = undefined;
       this.#applyFrom++;
     } while (this.#applyFrom < end && this.#time.nowMs() - startedMs < applyMsMax);
-    if (!this.#isBehind) [this.#committed, this.#applyFrom] = [[], 0];
+    if (!this.#isBehind) this.#applyNext([]);
     this.#context.onProgress(this.#store.appliedIndex);
     const tookMs = this.#time.nowMs() - startedMs;
     // The CPU time includes other threads; this one used at most the time that passed.

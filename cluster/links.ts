@@ -14,7 +14,7 @@ export interface Peers {
   send(to: NodeId, frame: Frame): void;
   /** Whether the link is up, as far as this node knows. */
   isUp(to: NodeId): boolean;
-  /** The newest cluster version that a connected node agrees to; 0: it is not connected to this one. */
+  /** The newest cluster version that a connected node agrees to. It is 0 if that node is not connected. */
   versionOf(id: NodeId): number;
   /** Keeps links to these members, without this node, and refuses connections of `removed` ones. */
   setMembers(members: readonly Address[], removed: readonly NodeId[]): void;
@@ -26,7 +26,7 @@ export interface Peers {
   close(): Promise<void>;
 }
 
-/** Before they are open: what is sent is lost, as on a link that is down. */
+/** Stands in for the links before they are open. What is sent is lost, as on a link that is down. */
 export const closedLinks: Omit<Peers, "close"> = {
   send: () => undefined,
   isUp: () => false,
@@ -71,9 +71,11 @@ export type Frame =
   | ({ readonly kind: "snapshot" } & SnapshotNotice)
   /** Status of a node for `GET /cluster`. */
   | { readonly kind: "status"; readonly status: NodeStatus }
-  /** These workers send their pulses to this node now. From cluster version 2 on. */
+  /** These workers send their heartbeats to this node now. From cluster version 2 on. */
   | { readonly kind: "pulses"; readonly pulses: readonly WorkerHeartbeat[] }
-  /** To the leader: add or remove a member, or transfer the leadership. `number` comes back with the answer. */
+  /**
+   * Asks the leader to add or remove a member, or to transfer the leadership. `number` comes back with the response.
+   */
   | { readonly kind: "ask"; readonly number: number; readonly request: MembershipRequest }
   | { readonly kind: "told"; readonly number: number; readonly answer: MembershipResponse };
 
@@ -101,13 +103,16 @@ export interface Limit {
 
 export type FinalReason = Exclude<Refused["reason"], "not_leader">;
 
-/** Refused are: `growth`: commands that add a state, a channel or a value; `most`: all that do not end something; `all`: all of clients. */
+/**
+ * Which commands the leader refuses. `growth`: those that add a state, a channel or a value. `most`: all that do not
+ * end something. `all`: all commands of clients.
+ */
 export const restrictions = ["growth", "most", "all"] as const;
 export type Restriction = (typeof restrictions)[number];
 
 /**
- * Tells apart clusters that people gave the same name. A part is empty until the node knows it; nodes of 0.1.0 do not send
- * any.
+ * Tells apart clusters that people gave the same name. A part is empty until the node knows it, or if the other node
+ * does not send it.
  */
 export interface ClusterMark {
   /** Hash of the IDs of the nodes that founded the cluster, and of their backup if they were restored. Unknown to a node that joined later. */
@@ -128,7 +133,7 @@ export interface NodeStatus extends HealthStatus {
   readonly id: NodeId;
   /** Random name of its data directory. */
   readonly instance: string;
-  /** Those of the other members that it has met. */
+  /** The instances of the other members that this node has met. */
   readonly instances: readonly (readonly [NodeId, string])[];
   readonly api: string;
   readonly role: Role;
@@ -150,7 +155,7 @@ export interface NodeStatus extends HealthStatus {
 export interface BackupStatus {
   readonly url: string;
   readonly isEncrypted: boolean;
-  /** It is the member that uploads. The others have zeros and no problem. */
+  /** Whether this is the member that uploads. The others have zeros and no problem. */
   readonly isUploading: boolean;
   /** The last entry that a restore reaches; 0 if that is not known, or the backup waits for a snapshot. */
   readonly index: Index;
@@ -168,7 +173,7 @@ export const snapshotSteps = ["offer", "wanted", "done", "failed"] as const;
  */
 export interface SnapshotNotice {
   readonly step: (typeof snapshotSteps)[number];
-  /** Of the transfer; empty if there is none yet. */
+  /** The ID of the transfer. It is empty if there is none yet. */
   readonly id: string;
   readonly term: Term;
   readonly index: Index;
@@ -229,7 +234,7 @@ export interface Alarm {
   readonly kind: AlarmKind;
   /** Wall clock when it was raised. */
   readonly sinceMs: number;
-  /** For people. */
+  /** A description for people. */
   readonly about: string;
 }
 
@@ -237,11 +242,11 @@ export type MembershipRequest =
   | ({ readonly kind: "add" } & Address)
   | { readonly kind: "remove"; readonly id: NodeId }
   | { readonly kind: "transfer"; readonly id: NodeId }
-  /** Other addresses of a member. Nodes of cluster version 1 do not know this request. */
+  /** Gives a member other addresses. Nodes of cluster version 1 do not know this request. */
   | ({ readonly kind: "move" } & Address);
 
 export type MembershipResponse =
-  /** `changed` is false if it was so before. */
+  /** `changed` is false if the members were already as requested. */
   | { readonly ok: true; readonly index: Index; readonly changed: boolean }
   /** `again`: the outcome is not known, or another node leads; the request can be repeated. */
   | { readonly ok: false; readonly code: "again" | RefusalCode; readonly message: string };

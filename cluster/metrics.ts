@@ -65,7 +65,7 @@ export interface Metrics extends RequestMetrics, DriverMetrics {
   readonly leaderChanges: Counter;
   readonly entries: Counter;
   readonly statesDelivered: Counter;
-  /** By how the call ended. */
+  /** Counts callbacks by how they ended. */
   readonly callbacks: Counter<"end">;
 }
 

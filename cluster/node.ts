@@ -1,5 +1,6 @@
 /**
- * A node as `api/` sees it: commands go in, answers come out. Production: restarting-node.ts.
+ * A node as `api/` sees it: commands go in, and responses come out. restarting-node.ts is the implementation for
+ * production.
  */
 import type { Download, Upload } from "./object-store/store.js";
 import type { Key, SweepOut } from "../protocol/large-values.js";
@@ -17,7 +18,7 @@ export interface Node {
   readonly id: NodeId;
   /** The index that this node has applied. */
   readonly appliedIndex: Index;
-  /** As of that index (protocol/frozen/features.ts). It never falls. */
+  /** The cluster version at that index (protocol/frozen/features.ts). It never falls. */
   readonly clusterVersion: number;
   /** The retention time in force at that index. Undefined while this node has no records. */
   readonly retentionMs: number | undefined;
@@ -32,9 +33,9 @@ export interface Node {
    */
   submit<C extends Command>(command: C, mayShare?: boolean): Promise<Committed<ResponseOf<C>>>;
   /**
-   * As {@link submit} for a command that may park: waits up to `waitMs` more for what it parked for, then withdraws it.
-   * The answer `parked` means that nothing came. When `signal` aborts, what was parked is withdrawn, and a hand-out that
-   * was already on its way is given back.
+   * Like {@link submit}, for a command that may park: waits up to `waitMs` more for what it parked for, then withdraws
+   * it. The response `parked` means that nothing came. When `signal` aborts, what was parked is withdrawn, and a
+   * delivery that was already on its way is released.
    */
   submitAndWait<C extends Waitable>(
     command: (ref: Ref) => C,
@@ -47,17 +48,17 @@ export interface Node {
   sharesId(request: PlainRequest): Promise<boolean>;
   /** @throws SlctError `no_leader` or `timeout` when the freshness cannot be had within the deadline */
   fresh(freshness: Freshness): Promise<void>;
-  /** One record, as fresh as that. @throws SlctError as {@link fresh} */
+  /** Reads one record with this freshness. @throws SlctError as {@link fresh} */
   state(id: string, freshness: Freshness): Promise<Reading<StateRecord>>;
   /** The state with a page of its journal. */
   journal(id: string, page: JournalRange, freshness: Freshness): Promise<Reading<JournalRecord>>;
-  /** With `page`, also these values of its buffer. */
+  /** Reads a channel. With `page`, it also reads these values of the buffer. */
   chan(id: string, freshness: Freshness, page?: JournalRange): Promise<Reading<ChanRecord>>;
-  /** Without a record if there is no such state. @throws SlctError as {@link fresh}, `overloaded` */
+  /** The reading has no record if there is no such state. @throws SlctError as {@link fresh}, `overloaded` */
   inspect(question: Question, freshness: Freshness): Promise<Reading<Inspection>>;
   /**
-   * States from after `cursor`; stops after `limit` hits or a bounded scan, then `cursor` is set. Local, as
-   * all that follow: call {@link fresh} first.
+   * Lists the states after `cursor`. The list stops after `limit` hits or a bounded scan, and then has a `cursor`. This
+   * method and those below read local records, so call {@link fresh} first.
    */
   states(query: StateQuery): Promise<StatePage>;
   chans(query: {
@@ -69,7 +70,10 @@ export interface Node {
   }): Promise<{ readonly chans: readonly ChanRecord[]; readonly cursor?: string }>;
   /** Resolves when the state as applied here is what is waited for, or after `waitMs`, or on abort. */
   watch(id: string, until: Until, options: { readonly waitMs: number; readonly signal: AbortSignal }): Promise<void>;
-  /** Without `after` all that are kept. @throws SlctError `compacted`, `overloaded`, `no_leader`: the node ends */
+  /**
+   * Without `after`, this reads all events that are kept.
+   * @throws SlctError `compacted`, `overloaded`, or `no_leader` if the node ends
+   */
   events(query: {
     readonly after?: Index;
     readonly prefix: string;
@@ -78,21 +82,21 @@ export interface Node {
     readonly signal: AbortSignal;
   }): Promise<readonly Event[]>;
   /**
-   * A worker is alive. When its pulses stop, it loses the leases of states that begin with one of its prefixes.
-   * @returns the pulse as it counts: a token narrows its prefixes
+   * Notes that a worker is alive. When its heartbeats stop, it loses the leases of the states under its prefixes.
+   * @returns the heartbeat as it counts, because a token narrows its prefixes
    * @throws SlctError `overloaded`, `no_leader`
    */
   workerHeartbeat(workerHeartbeat: WorkerHeartbeat): WorkerHeartbeat;
-  /** The connection of its last pulse was closed, so the worker has less time for the next one. */
+  /** The connection of the worker's last heartbeat was closed, so the worker has less time for the next one. */
   hangUp(workerHeartbeat: WorkerHeartbeat): void;
   /** Status of every member, this one's own and the last one heard of the others. */
   cluster(): Promise<ClusterStatus>;
   /** Adds a member, removes one for good, or lets another one lead. @throws SlctError as `Membership.request` */
   change(request: MembershipRequest): Promise<{ readonly index: Index; readonly changed: boolean }>;
-  /** Local, as of the applied index: call {@link fresh} first. @throws SlctError `overloaded` */
+  /** Takes a backup of the local records, so call {@link fresh} first. @throws SlctError `overloaded` */
   backup(): Promise<Backup>;
   ready(): boolean;
-  /** As far as it knows. */
+  /** Whether this node is the leader, as far as it knows. */
   leads(): boolean;
   /** Prometheus text of the node's registry. */
   metrics(): Promise<string>;
@@ -119,9 +123,9 @@ export interface ClusterStatus {
   readonly changing: boolean;
 }
 
-/** All zero if it has never sent its status. */
+/** The status of a member. All numbers are zero if it has never sent its status. */
 export interface MemberStatus extends Omit<NodeStatus, "instances"> {
-  /** False: a learner, which catches up. */
+  /** False for a learner, which is catching up. */
   readonly voter: boolean;
   readonly peer: string;
   readonly lagMs: number;
@@ -134,7 +138,7 @@ export interface Committed<A extends EngineResponse = EngineResponse> {
   /** Log index of the entry that decided it. */
   readonly index: Index;
   readonly outcome: Outcome<A>;
-  /** Others may have the same hand-outs: none of them gives them back alone. */
+  /** Other requests may have the same deliveries, so none of them may release them alone. */
   readonly shared?: boolean;
 }
 
@@ -143,7 +147,7 @@ export interface Event {
   readonly atMs: number;
   readonly type: EventType;
   readonly id: string;
-  /** States only: after the event. */
+  /** The status after the event. Only events of states have it. */
   readonly status?: Status;
   readonly version?: number;
 }
@@ -202,7 +206,7 @@ export interface StatePage {
 
 export interface Tally {
   readonly counts: Readonly<Record<Status, number>>;
-  /** False: a limit ended the count. */
+  /** False if a maximum ended the count. */
   readonly isComplete: boolean;
   /** The last hour, if the filter is one scope (protocol/names.ts). */
   readonly minutes?: readonly { readonly atMs: number; readonly started: number; readonly ended: number }[];
@@ -235,9 +239,9 @@ export interface Question {
   readonly limit: number;
   /** Shorter waits are no findings. */
   readonly olderMs: number;
-  /** Of `queues`: only these types, each with its namespace. */
+  /** For `queues`: count only these types, each with its namespace. */
   readonly types?: readonly string[];
-  /** Prefixes of the names that the answer may show. Absent: all. */
+  /** The prefixes of the names that the response may show. Default: all. */
   readonly visible?: readonly string[];
 }
 
@@ -258,7 +262,7 @@ export type Inspection =
 /** A record as of `index`. */
 export interface Reading<T> {
   readonly index: number;
-  /** Absent: there is none. */
+  /** Absent if there is no such record. */
   readonly record?: T;
 }
 
@@ -272,8 +276,8 @@ export interface Backup {
   readonly records: number;
   /** As in {@link Store.stateHash}. */
   readonly hash: string;
-  /** To be read once. They break off with an error when the node ends. */
+  /** The pieces can be read once. They break off with an error when the node ends. */
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** To be called in any case, however far it was read. */
+  /** Call this in any case, however far the archive was read. */
   end(): Promise<void>;
 }

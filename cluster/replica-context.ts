@@ -9,15 +9,15 @@ import type { Committed } from "./node.js";
 
 export interface ReplicaContext {
   readonly environment: Environment;
-  /** To the other members. Others than before once they are open, so look them up for each use. */
+  /** The links to the other members. The object is replaced when the links open, so look it up for each use. */
   readonly links: Pick<Peers, "send" | "isUp" | "versionOf" | "setMembers" | "pull">;
   /** Replicates a command of this node's own. @throws SlctError as `Node.submit` */
   submit<C extends Command>(command: C): Promise<Committed<ResponseOf<C>>>;
   /** Runs a turn of the driver soon. */
   wake(): void;
-  /** Stamps of log entries, unix ms: never less than one before. */
+  /** The clock that stamps log entries, in unix ms. It never goes back. */
   stampMs(): number;
-  /** Something failed that will be tried again. */
+  /** Reports a failure of something that will be tried again. */
   onError(message: string, error: unknown): void;
   /** The node must end: nothing that was in flight is acknowledged. */
   onFatal(error: unknown): void;

@@ -123,7 +123,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     this.#hooks.onFatal(error);
   }
 
-  /** No leader listens to this node: nothing that it was asked for will come to an end here. */
+  /** No leader listens to this node any more, so its open requests could never complete. */
   onRemoved(text: string): void {
     this.#hooks.logger.warn({ event: "removed" }, text);
     this.drain();
@@ -160,7 +160,10 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     this.health.onApplied(nowMs);
   }
 
-  /** Signals go with their keeper, unless their run has started. Only the node that has proposed the deletion tells of it. */
+  /**
+   * Warns that signals were deleted with their keeper, unless their run has started. Only the node that has proposed
+   * the deletion warns.
+   */
   #warnOfSignals(deleted: string, { origin }: AppliedEntry): void {
     const run = origin.node === this.id && origin.epoch === this.epoch ? keptFor(deleted) : undefined;
     if (run === undefined || this.store.get(keys.state(run)) !== undefined) return;
@@ -277,7 +280,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     const compact = () => this.snapshots.compactLog(this.backup?.needs ?? []);
     this.#timers = [time.every(tickMs, () => this.#tick()), time.every(compactMs, compact)];
     this.members.follow();
-    // Alone there is nobody to wait for.
+    // The only voter need not wait for an election timeout.
     if (votersOf(this.raft.configuration).join() === id) this.raft.campaign();
     this.wake();
     if (this.needsSnapshot) return;
@@ -285,7 +288,10 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     void this.requests.forgetEarlier();
   }
 
-  /** Requests that wait are answered, new ones refused; what is parked is withdrawn as far as the cluster allows. */
+  /**
+   * Responds to the requests that wait, and refuses new ones. What is parked is withdrawn, as far as the cluster
+   * allows.
+   */
   drain(): void {
     this.#closing = true;
     this.callbacks.stop();

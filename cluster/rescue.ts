@@ -1,9 +1,9 @@
 /**
  * Makes a backup from the data directory of a stopped node, for a cluster that has lost its majority for good.
  *
- * It applies the whole log, also the entries that the node does not know to be committed: any of them may have been
- * acknowledged. Consul and rqlite recover in the same way. It works on a copy, so the last directory of a cluster stays as it
- * is, also after a crash or when the disk is full.
+ * A rescue applies the whole log, even the entries that the node does not know to be committed, because any of them may
+ * have been acknowledged. Consul and rqlite recover in the same way. It works on a copy, so the last directory of a
+ * cluster stays as it is, even after a crash or when the disk is full.
  */
 import { constants, existsSync } from "node:fs";
 import { access, cp, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";

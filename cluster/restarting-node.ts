@@ -1,5 +1,5 @@
 /**
- * The node as `api/` sees it: it answers with the replica that runs now.
+ * The node as `api/` sees it: it delegates to the replica that runs now.
  *
  * To install a snapshot, the replica is closed as at a shutdown and opened again. In between, and as long as its records are missing,
  * requests are refused: other nodes serve them.

@@ -141,8 +141,9 @@ export function votersNow(core: Core): readonly NodeId[] {
  */
 export function reachedByQuorum(core: Core, own: number, of: (follower: Progress) => number): number {
   const reached = votersNow(core).map((id) => {
+    if (id === core.id) return own;
     const follower = core.progress.get(id);
-    return id === core.id ? own : follower === undefined ? 0 : of(follower);
+    return follower === undefined ? 0 : of(follower);
   });
   return quorumReached(reached);
 }

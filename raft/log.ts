@@ -1,7 +1,7 @@
 /**
  * The log as the core sees it: the durable part, read through {@link LogReader}, and a tail in memory.
  *
- * The tail holds all entries that are not durable yet, and those appended here that were not handed out as committed.
+ * The tail holds all entries that are not durable yet, and those appended here that were not delivered as committed.
  * So the usual way from a proposal to its application reads nothing from disk. A read error of the reader is fatal and
  * is passed on. Source: dissertation 3.5, 10.2.1.
  */
@@ -29,7 +29,7 @@ export class RaftLog {
   #handedIndex: Index;
   readonly #configurations: Configurations;
 
-  /** @param at `appliedIndex` undefined: the applied records are lost, so no entry is handed out */
+  /** @param at `appliedIndex` undefined: the applied records are lost, so no entry is delivered */
   constructor(
     reader: LogReader,
     at: {
@@ -184,7 +184,7 @@ export class RaftLog {
     return this.#handedIndex < Math.min(this.#commitIndex, this.#durableIndex);
   }
 
-  /** The next committed entries that are durable here. Each is handed out once, in order. */
+  /** The next committed entries that are durable here. Each is delivered once, in order. */
   takeCommitted(bytesMax: number): Entry[] {
     const to = Math.min(this.#commitIndex, this.#durableIndex) + 1;
     const entries = this.entries(this.#handedIndex + 1, to, bytesMax);
@@ -224,7 +224,7 @@ export class RaftLog {
   }
 
   /**
-   * Drops entries from memory that are durable and handed out. Waits until they are half of the tail, so that the cost
+   * Drops entries from memory that are durable and delivered. Waits until they are half of the tail, so that the cost
    * per entry stays constant.
    */
   #trim(): void {

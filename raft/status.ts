@@ -11,7 +11,8 @@ export function statusOf(core: Core): RaftStatus {
   const followers: Record<NodeId, RaftStatus["progress"][NodeId]> = {};
   for (const { id: follower, matchIndex, nextIndex, heardAt, answered, mode, lost } of progress.values()) {
     const lately = tick - heardAt < options.electionTicks;
-    const heard = answered && lately ? "yes" : lately ? "not_yet" : "no";
+    let heard: "yes" | "not_yet" | "no" = "no";
+    if (lately) heard = answered ? "yes" : "not_yet";
     followers[follower] = { matchIndex, nextIndex, heard, mode, lost };
   }
   return {

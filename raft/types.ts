@@ -179,10 +179,10 @@ export interface RaftOptions {
   readonly random: () => number;
   readonly log: LogReader;
   readonly hardState: HardState;
-  /** Entries up to here were applied before the start and are not handed out again. */
+  /** Entries up to here were applied before the start and are not delivered again. */
   readonly appliedIndex: Index;
   /**
-   * The applied records are lost, but the log is not. This node votes and appends, hands out no committed entries, and
+   * The applied records are lost, but the log is not. This node votes and appends, delivers no committed entries, and
    * takes the next snapshot that its log continues. It leads only if no other node can win, and hands over at once.
    *
    * `appliedIndex` is 0 then. `configuration` must be that of the start of the log or a later one: an older one could

@@ -14,7 +14,7 @@ export async function* ahead<T, R>(
   const started: Promise<R>[] = [];
   for await (const item of items) {
     const result = start(item);
-    // The error reaches the reader when it is the turn of this result.
+    // The error reaches the reader when the reader awaits this result. Until then it must not count as unhandled.
     result.catch(() => undefined);
     started.push(result);
     if (started.length >= count) yield* started.splice(0, 1);

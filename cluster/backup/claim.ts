@@ -1,7 +1,7 @@
 /**
  * Keeps a copy of a data directory from writing to the backup of its original. Both have the same IDs, and may have the
- * same log. So a node stores where its directory is before it uploads. A directory at another place was moved if the
- * original is gone, and is a copy if the original is still there or answers.
+ * same log. So before a node uploads, it stores where its directory is. A directory at another location was moved if
+ * the original is gone. It is a copy if the original is still there, or responds to a question (presence.ts).
  *
  * A claim is msgpack of `{ url, host, path, inode }`.
  */
@@ -27,7 +27,9 @@ export class Claim {
   readonly #folder: BackupFolder;
   readonly #writer: { readonly node: string; readonly mark: string };
   readonly #place: ClaimTarget;
-  /** The original is not asked twice, because it would lose its backup during its next restart. */
+  /**
+   * The original is not asked twice, because it would not respond during its next restart, and would lose its backup.
+   */
   #hasResponded = false;
 
   constructor(folder: BackupFolder, writer: { readonly node: string; readonly mark: string }, place: ClaimTarget) {

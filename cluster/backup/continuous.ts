@@ -11,27 +11,27 @@ export interface ContinuousBackupParts extends Omit<UploaderParts, "mark" | "ter
   readonly raft: Pick<Raft, "leader" | "term">;
   /** The mark of the cluster. Empty until this node has its first records. */
   readonly mark: () => string;
-  /** The last status of each other member that answers. */
+  /** The last status of each other member that responds. */
   readonly others: () => readonly Pick<NodeStatus, "id" | "backup">[];
   readonly alarms: Alarms;
 }
 
-/** The alarm begins when an upload is so late. */
+/** The alarm begins when an upload is this late. */
 const lateMsMax = 30_000;
-/** The status that members exchange has limited room for a text. */
+/** The status that members exchange has limited room for a string. */
 const textLengthMax = 1000;
 
 export class ContinuousBackup {
   readonly #parts: ContinuousBackupParts;
   #uploader: Uploader | undefined;
-  /** The last uploads of earlier duties. */
+  /** Resolves when the last uploads of this node's earlier times as the uploader have ended. */
   #finishing: Promise<unknown> = Promise.resolve();
 
   constructor(parts: ContinuousBackupParts) {
     this.#parts = parts;
   }
 
-  /** The log that is not uploaded yet. */
+  /** The part of the log that must not be compacted, because it is not uploaded yet. */
   get needs(): readonly Need[] {
     return this.#uploader === undefined ? [] : [{ index: this.#uploader.uploadedIndex, snapshotBytes: 0 }];
   }

@@ -1,8 +1,8 @@
 /**
  * Reads a backup for a restore: the last snapshot before the wanted point, and the log from there to that point.
  *
- * It never crosses a gap, and it compares the records with the hashes that the cluster had. If it cannot reach the
- * point, its error offers the last one that it can reach.
+ * A restore never crosses a gap, and it compares the records with the hashes that the cluster had. If it cannot reach
+ * the wanted point, its error offers the last point that it can reach.
  */
 import type { Entry, Index } from "../../raft/types.js";
 import { stampOf } from "../codec.js";
@@ -15,7 +15,7 @@ import { BackupError, DamageError } from "./errors.js";
 import type { BackupFolder, LogContent } from "./folder.js";
 import { logPrefix, snapshotName, type LogRange, type SnapshotId } from "./names.js";
 
-/** A place in the log. */
+/** A position in the log. */
 export interface Point {
   readonly index: Index;
   /** Log time, unix ms. */
@@ -24,11 +24,14 @@ export interface Point {
 
 export interface DownloadOptions {
   readonly folder: BackupFolder;
-  /** Those of the folder, oldest first. */
+  /** The snapshots in the folder, the oldest first. */
   readonly snapshots: readonly SnapshotId[];
-  /** The restore stops at the one that it reaches first. `Infinity` for both: at the end of the backup. */
+  /**
+   * The restore stops at the index or the time, whichever it reaches first. If both are `Infinity`, it stops at the
+   * end.
+   */
   readonly until: Point;
-  /** An object is missing or damaged, and other objects replace it. */
+  /** Called if an object is missing or damaged, and other objects replace it. */
   readonly onDamage: (message: string) => void;
 }
 
@@ -99,7 +102,7 @@ function asDamage(error: unknown, folder: BackupFolder, id: SnapshotId): unknown
 export class LogDownload {
   readonly #options: DownloadOptions;
   readonly #records: Records;
-  /** Up to here the records are known to be those of the cluster. */
+  /** Up to this point, a hash has shown that the records are those of the cluster. */
   #proven: Point;
 
   constructor(options: DownloadOptions, records: Records) {
@@ -112,7 +115,7 @@ export class LogDownload {
   async apply(): Promise<boolean> {
     const { folder, snapshots, until, onDamage } = this.#options;
     if (this.#index >= until.index) return false;
-    /** Objects that could not be read. Those of another leader may have the same entries. */
+    /** The objects that could not be read. Objects that another leader has uploaded may have the same entries. */
     const damaged: (LogRange & { readonly message: string })[] = [];
     let resumesAt = snapshots.findLast(({ index }) => index > this.#index)?.index;
     for await (const object of ahead(folder.logBehind(this.#index), objectsAtOnce, (range) => this.#read(range))) {

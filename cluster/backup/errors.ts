@@ -10,7 +10,7 @@ export class BackupError extends Error {
 /** An object is missing or damaged. Other objects may have the same entries. */
 export class DamageError extends BackupError {}
 
-/** For a read whose content is optional. Errors of the store still count. */
+/** Ignores a {@link BackupError}, for a read whose content is optional. Errors of the store are still thrown. */
 export function ignoreBackupError(error: unknown): undefined {
   if (error instanceof BackupError) return undefined;
   throw error;

@@ -19,7 +19,7 @@ export interface Found {
   readonly newest: SnapshotId;
 }
 
-/** Among more folders than these, the cluster must be named. */
+/** If a URL has more folders than this, the user must name the cluster. */
 const foldersMax = 1000;
 
 /** @returns a folder that has a snapshot @throws BackupError, StoreError */

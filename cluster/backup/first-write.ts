@@ -33,7 +33,10 @@ export class Admission {
     this.#claim = place && new Claim(folder, { node: self, mark }, place);
   }
 
-  /** @param isNew the folder has no backup yet @throws BackupError, StoreError */
+  /**
+   * @param isNew whether the folder has no backup yet
+   * @throws BackupError, StoreError
+   */
   async admit(isNew: boolean): Promise<void> {
     const { folder, isRestored, lostKeyFile } = this.#parts;
     const keyFile = folder.keyId === undefined ? lostKeyFile() : undefined;
@@ -46,7 +49,10 @@ export class Admission {
     if (isNew && !isRestored()) await this.#warnOfOthers();
   }
 
-  /** Clusters may share a URL, so this cannot be refused. But the data directory may also have been lost. */
+  /**
+   * Warns if the URL has backups of other clusters, because this node's data directory may have been lost. Clusters may
+   * share a URL, so that is no reason to refuse.
+   */
   async #warnOfOthers(): Promise<void> {
     const { folder, logger, signal } = this.#parts;
     const { store, clusterId } = folder;

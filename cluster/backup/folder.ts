@@ -26,11 +26,13 @@ import { envelopeOf, seal, unseal, type BackupKey, type Envelope } from "./seal.
 
 export interface FolderOptions {
   readonly store: ObjectStore;
-  /** Of all keys: the cluster ID and a `/`, or nothing if the store is that folder. */
+  /** The prefix of all keys: the cluster ID and a `/`, or nothing if the store is that folder. */
   readonly prefix: string;
   /** The first one encrypts, and all decrypt. */
   readonly keys: readonly BackupKey[];
-  /** The mark of the cluster. Objects with another one are refused. Absent: that of the first object that is read. */
+  /**
+   * The mark of the cluster. Objects with another mark are refused. Default: the mark of the first object that is read.
+   */
   readonly mark?: string;
   /** Ends all calls. */
   readonly signal: AbortSignal;
@@ -48,9 +50,9 @@ export interface LogContent {
 
 export interface SnapshotContent {
   readonly parts: number;
-  /** Of all parts, as they are stored. */
+  /** The size of all parts, as they are stored. */
   readonly bytes: number;
-  /** When it was taken, unix ms. In an idle cluster, that is much later than its log time. */
+  /** When the snapshot was taken, in unix ms. In an idle cluster, that is much later than its log time. */
   readonly takenMs: number;
 }
 
@@ -101,7 +103,7 @@ export class BackupFolder {
     return this.#options.store;
   }
 
-  /** Where the node that uploads is asked whether it runs. */
+  /** The object through which others ask the node that uploads whether it still runs. */
   get mailbox(): Mailbox {
     const { store, prefix, signal } = this.#options;
     return { store, key: prefix + questionName, signal };
@@ -137,7 +139,7 @@ export class BackupFolder {
     return this.put(logName(range), encode([stored, stateHash ?? null] satisfies StoredLog));
   }
 
-  /** @throws BackupError, as all that read an object */
+  /** @throws BackupError, like all methods that read an object */
   async getLog(range: LogRange): Promise<LogContent> {
     const [stored, stateHash] = decode((await this.#get(logName(range))).content) as StoredLog;
     const entries = stored.map(([term, isConfiguration, data], position): Entry => {
@@ -217,7 +219,7 @@ export class BackupFolder {
     this.#mark ??= envelope.mark;
     if (envelope.mark !== this.#mark) {
       const foreign = `${place.url} belongs to another cluster of the same ID`;
-      // For a restore it stands in the place of an object of its own cluster.
+      // For a restore, a foreign object counts as damage, because it stands where an object of the cluster should be.
       if (this.#options.mark === undefined) throw new DamageError(foreign);
       throw new BackupError(`${foreign}. Give each cluster its own --cluster-id or --backup-to`);
     }

@@ -7,12 +7,12 @@ import type { Time } from "../environment.js";
 import { BackupError } from "./errors.js";
 
 export interface JobOptions {
-  /** What the job is a part of, in the log. */
+  /** The name under which the node's log reports this job. */
   readonly name: "backup" | "sweep";
-  /** Completes "cannot …". */
+  /** What the job does. It completes the phrase "cannot …". */
   readonly what: string;
   readonly run: () => Promise<void>;
-  /** From the beginning of one attempt to that of the next. */
+  /** The time from the beginning of one attempt to the beginning of the next. */
   readonly intervalMs: number;
   readonly retryMsMax: number;
   readonly time: Pick<Time, "nowMs">;
@@ -22,7 +22,7 @@ export interface JobOptions {
 
 export interface Problem {
   readonly text: string;
-  /** It will not end without a person, as wrong credentials will not. */
+  /** The problem will not end without a person, as with wrong credentials. */
   readonly isLasting: boolean;
 }
 
@@ -44,18 +44,20 @@ export class Job {
     return this.#problem;
   }
 
-  /** Resolves when no attempt is under way. It never rejects. */
+  /** Resolves when no attempt is under way, and never rejects. */
   get idle(): Promise<void> {
     return this.#attempt ?? Promise.resolve();
   }
 
-  /** Begins an attempt if it is time. @param isUrgent it does not wait for the interval, only after a failure */
+  /**
+   * Begins an attempt if it is time. @param isUrgent skips the rest of the interval, unless the last attempt has failed
+   */
   tick(isUrgent = false): void {
     const isDue = this.#options.time.nowMs() >= this.#dueMs || (isUrgent && this.#problem === undefined);
     if (isDue) this.#attempt ??= this.#try().finally(() => (this.#attempt = undefined));
   }
 
-  /** Makes one more attempt, behind the one that is under way. It never rejects. */
+  /** Makes one more attempt, after the one that is under way. The promise never rejects. */
   async runNow(): Promise<void> {
     await this.idle;
     this.#dueMs = -Infinity;
@@ -69,7 +71,8 @@ export class Job {
     try {
       await run();
       if (this.#problem !== undefined) logger.info({ event: `${name}.resumed` }, `the ${name} can ${what} again`);
-      [this.#failures, this.#problem] = [0, undefined];
+      this.#failures = 0;
+      this.#problem = undefined;
     } catch (error) {
       if (!signal.aborted) this.#onFailure(error);
     }
@@ -80,7 +83,8 @@ export class Job {
     this.#dueMs = time.nowMs() + Math.min(retryMsFirst * 2 ** this.#failures++, retryMsMax);
     const text = `cannot ${what}: ${error instanceof Error ? error.message : String(error)}`;
     const isLasting = error instanceof BackupError || (error instanceof StoreError && error.kind !== "unreachable");
-    // Each attempt may have another text, such as the name of another object. One line is enough for them.
+    // Each attempt may have another message, such as the name of another object. One log line is enough for all of
+    // them.
     if (isLasting !== this.#problem?.isLasting) logger.warn({ event: `${name}.failed` }, `the ${name} ${text}`);
     this.#problem = { text, isLasting };
   }

@@ -20,9 +20,13 @@ export interface LogUploadParts {
   readonly stateHash: () => StateMark | undefined;
   /** The clock that stamps the entries. */
   readonly stampMs: () => number;
-  /** Called before the first upload. @param isNew the folder has no backup yet @throws if this node must not write */
+  /**
+   * Called before the first upload.
+   * @param isNew whether the folder has no backup yet
+   * @throws if this node must not write
+   */
   readonly admit: (isNew: boolean) => Promise<void>;
-  /** These entries are uploaded when it resolves. */
+  /** Called before these entries are uploaded. The upload waits for the promise. */
   readonly prepare: (entries: readonly Entry[]) => Promise<void>;
   readonly onUploaded: (bytes: number) => void;
   /** The entries up to `index` will not be uploaded, so the backup needs a snapshot of this index or a later one. */
@@ -31,7 +35,10 @@ export interface LogUploadParts {
 
 /** The entries of an object have at most so many bytes. A larger entry is an object of its own. */
 const objectBytesMax = 8 * 1024 * 1024;
-/** A list is in ascending order. So the search for the last object begins near the end, and goes back by this factor. */
+/**
+ * A store lists objects only in ascending order. So the search for the last object begins near the end of the log, and
+ * goes back by this factor.
+ */
 const searchFactor = 16;
 
 export class LogUpload {

@@ -24,11 +24,15 @@ export interface SnapshotId {
   readonly timeMs: number;
 }
 
-export const [logPrefix, partsPrefix, snapshotsPrefix] = ["log/", "parts/", "snapshots/"];
+export const logPrefix = "log/";
+export const partsPrefix = "parts/";
+export const snapshotsPrefix = "snapshots/";
 
 export const copiesPrefix = "copies/";
 const claimsPrefix = "claims/";
-/** All objects of a backup, in the order of their removal: a restore never begins with a snapshot that lacks its rest. */
+/**
+ * All prefixes of a backup. A removal follows this order, so a restore never begins with a snapshot whose rest is gone.
+ */
 export const backupPrefixes = [snapshotsPrefix, partsPrefix, logPrefix, copiesPrefix, claimsPrefix];
 /** An empty file that keeps the folder of a cluster in a store that is a folder (src/node/mounted-folders.ts). */
 export const anchorName = "mounted";

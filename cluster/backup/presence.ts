@@ -2,14 +2,14 @@
  * Finds out through a store whether a cluster still uses it. An idle cluster writes nothing, so its objects do not tell.
  * The asker writes a question, and the leader, which looks for one every few seconds, overwrites it.
  *
- * Format 1 of a question is the JSON `{ format, id, mark?, node? }`. Any other content of the object is an answer.
+ * Format 1 of a question is the JSON `{ format, id, mark?, node? }`. Any other content of the object is a response.
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { StoreError, type ObjectStore } from "../object-store/store.js";
 import type { Time } from "../environment.js";
 
-/** Whom a question is for. Without a field, it is for all. */
+/** The cluster and the node that a question is for. A missing field matches all. */
 export interface Addressee {
   /** Tells apart clusters of one ID: members/cluster-mark.ts. */
   readonly mark?: string | undefined;
@@ -23,15 +23,15 @@ export interface Mailbox {
   readonly signal: AbortSignal;
 }
 
-/** In the folder of a backup, and in that of the large values. */
+/** The name of the mailbox, both in the folder of a backup and in that of the large values. */
 export const questionName = "question";
 
 const format = 1;
 const lookMs = 3000;
-/** The asker waits for more than two looks, so one may fail. */
+/** The asker waits for more than two looks of the leader, so one look may fail. */
 const asking = { pauseMs: 500, pausesMax: 14 } as const;
 
-/** It takes seven seconds if nobody answers. @throws StoreError */
+/** Asks, and waits for a response. That takes seven seconds if nobody responds. @throws StoreError */
 export async function hasResponse({ store, key, signal }: Mailbox, to: Addressee): Promise<boolean> {
   const question = Buffer.from(JSON.stringify({ format, id: randomUUID(), ...to }));
   await store.put(key, question, { signal });
@@ -48,7 +48,7 @@ export async function hasResponse({ store, key, signal }: Mailbox, to: Addressee
   }
 }
 
-/** The side of the cluster. */
+/** Responds to the questions for this cluster. */
 export class Presence {
   readonly #mailbox: Mailbox;
   readonly #isForThis: (to: Addressee) => boolean;
@@ -69,7 +69,7 @@ export class Presence {
   tick(): void {
     if (this.#look !== undefined || this.#time.nowMs() < this.#dueMs) return;
     this.#dueMs = this.#time.nowMs() + lookMs;
-    // The other users of the store report its failures.
+    // Errors are ignored here, because the other users of the store report its failures.
     this.#look = this.#respond()
       .catch(() => undefined)
       .finally(() => (this.#look = undefined));

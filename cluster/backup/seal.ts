@@ -21,10 +21,10 @@ export interface Envelope {
   readonly keyId?: string;
 }
 
-/** An object in a folder. */
-export interface SealedPosition {
+/** The name of an object in the folder of a backup. */
+export interface ObjectName {
   readonly name: string;
-  /** For messages. */
+  /** The URL of the object, for messages. */
   readonly url: string;
 }
 
@@ -38,7 +38,7 @@ const tagBytes = 16;
 const checksumBytes = 4;
 const noKeyId = "0".repeat(16);
 const cipherName = "aes-256-gcm";
-/** No object is written that is nearly as large. */
+/** A bound for decompression. No object is written that is nearly as large. */
 const contentBytesMax = 64 * 1024 * 1024;
 /** Large chunks need fewer turns of the event loop. */
 const chunkSize = 256 * 1024;
@@ -56,7 +56,7 @@ export async function seal(
 }
 
 /** Needs no key. @throws DamageError; BackupError for an object of a later release */
-export function envelopeOf(bytes: Buffer, { name, url }: SealedPosition): Envelope {
+export function envelopeOf(bytes: Buffer, { name, url }: ObjectName): Envelope {
   const isLongEnough = bytes.length >= bodyAt + checksumBytes;
   if (!isLongEnough || bytes.readUInt32LE(bytes.length - checksumBytes) !== checksumOf(bytes, name))
     throw new DamageError(`${url} is damaged: its checksum is wrong`);
@@ -68,7 +68,7 @@ export function envelopeOf(bytes: Buffer, { name, url }: SealedPosition): Envelo
 }
 
 /** @throws as {@link envelopeOf}; BackupError when its key is not among `keys` */
-export async function unseal(bytes: Buffer, place: SealedPosition, keys: readonly BackupKey[]): Promise<Buffer> {
+export async function unseal(bytes: Buffer, place: ObjectName, keys: readonly BackupKey[]): Promise<Buffer> {
   const { keyId } = envelopeOf(bytes, place);
   const key = keys.find(({ identity }) => identity === keyId);
   if (keyId !== undefined && key === undefined) {
@@ -97,7 +97,7 @@ function decrypt(body: Buffer, key: BackupKey, associated: Buffer): Buffer {
   return Buffer.concat([decipher.update(body.subarray(nonceBytes, -tagBytes)), decipher.final()]);
 }
 
-/** It differs from the key of the links, also if somebody uses one file for both. */
+/** Derives the cipher key, so that it differs from the key of the links even if somebody uses one key file for both. */
 function cipherKeyOf({ secret }: BackupKey): Buffer {
   return Buffer.from(hkdfSync("sha256", secret, "", "slct backup", 32));
 }

@@ -1,8 +1,8 @@
 /**
  * Keeps a recent snapshot in the backup, from which the uploaded log leads to the present without a gap.
  *
- * It decides by what the store has, not by what this node remembers. So it also repairs what an earlier leader left
- * unfinished, or what somebody has deleted.
+ * The decision depends on what the store has, not on what this node remembers. So a node also repairs what an earlier
+ * leader left unfinished, or what somebody has deleted.
  */
 import type { Logger } from "pino";
 import type { Index, Term } from "../../raft/types.js";
@@ -44,7 +44,7 @@ interface Gap {
 }
 
 const partBytes = 16 * 1024 * 1024;
-/** A restore applies so much log quickly, so less is no reason for a snapshot. */
+/** A restore applies this much log quickly, so a smaller log is no reason for a snapshot. */
 const logBytesMin = 16 * 1024 * 1024;
 /** The part of the time in which a snapshot reads records. */
 const readShare = 0.5;
@@ -61,7 +61,7 @@ export class SnapshotUpload {
     this.#parts = parts;
   }
 
-  /** A restore reaches the end of the uploaded log. */
+  /** Whether a restore reaches the end of the uploaded log. */
   get isWhole(): boolean {
     return this.#base !== undefined && this.#gap === undefined;
   }
@@ -208,7 +208,9 @@ export class SnapshotUpload {
         if (filled < partBytes) continue;
         await restFor(time.nowMs() - begunMs, { share: readShare, signal });
         yield part;
-        [part, filled, begunMs] = [Buffer.allocUnsafe(partBytes), 0, time.nowMs()];
+        part = Buffer.allocUnsafe(partBytes);
+        filled = 0;
+        begunMs = time.nowMs();
       }
     }
     if (filled > 0) yield part.subarray(0, filled);

@@ -29,7 +29,7 @@ export interface BackupTarget {
 export interface ValuesUpload {
   /** Undefined if the backup has the values of all uploaded entries. */
   readonly gap: ValuesGap | undefined;
-  /** `upload` has work. */
+  /** Whether `upload` has work to do. */
   readonly isDue: boolean;
   /** Copies the values that these entries name, or leaves them to `upload`. It never rejects. */
   uploadFor(entries: readonly Entry[]): Promise<void>;
@@ -40,7 +40,7 @@ export interface ValuesUpload {
 }
 
 export interface ValuesGap {
-  /** A restore up to here has its values. */
+  /** A restore up to this index has all its values. */
   readonly index: Index;
   /** Undefined as long as no value is known to be missing. */
   readonly sinceMs: number | undefined;
@@ -62,7 +62,10 @@ export interface UploaderParts
 }
 
 const hourMs = 3_600_000;
-/** With a shorter retention time, that time applies: only a new snapshot lets old objects go. */
+/**
+ * A snapshot is replaced at this age. A shorter retention time applies instead, because only a new snapshot lets old
+ * objects go.
+ */
 const snapshotAgeMsMax = 24 * hourMs;
 /** How often the list of the objects is checked, and expired ones are deleted. With a short retention time, more often. */
 const upkeepMsMax = hourMs;
@@ -70,7 +73,7 @@ const upkeepMsMax = hourMs;
 const checkMs = 10_000;
 const logRetryMsMax = 2000;
 const upkeepRetryMsMax = 300_000;
-/** A node that stops or no longer leads has so long for its last uploads. */
+/** A node that stops or no longer leads has this long for its last uploads. */
 const finishMsMax = 2000;
 
 /** How old the oldest restorable moment can be: the backup also keeps the last snapshot before its retention time. */
@@ -198,13 +201,16 @@ export class Uploader {
       logger.warn({ event: "backup.unfinished" }, "this node ends its uploads, and the backup lacks the last entries");
   }
 
-  /** A question for one node comes from a copy of its directory. Only the one that has the claim answers it. */
+  /**
+   * Whether a question is for this node. A question for one node comes from a copy of its directory, so only the
+   * directory that has the claim responds.
+   */
   #isAsked({ mark = this.#parts.mark, node }: Addressee): boolean {
     if (mark !== this.#parts.mark) return false;
     return node === undefined || (node === this.#parts.self && this.#log.index !== undefined);
   }
 
-  /** The upload of the log has found no other cluster in the folder, and the store answers. */
+  /** Whether the upload of the log has found no other cluster in the folder, and the store responds. */
   get #ownsFolder(): boolean {
     return this.#log.index !== undefined && this.#jobs.log.problem === undefined;
   }

@@ -10,29 +10,29 @@ import { receiverOf, type ReceiverSlot, type Receiver, type Receivers } from "./
 
 interface Waiting extends Receiver {
   readonly id: StateId;
-  /** Its place among the pending states: another one after each hand-out. */
+  /** The state's position among the pending states, which changes with each delivery. */
   readonly seq: number;
   readonly priority: number | undefined;
 }
 
 interface Host {
   readonly urls: Map<string, Treap>;
-  /** States that do not say why they wait. */
+  /** The states whose `lastError` does not say yet why they wait. */
   readonly silent: Set<StateId>;
 }
 
 /** States that can be called now. */
 export interface Chosen {
-  readonly places: ReadonlyMap<StateId, ReceiverSlot>;
-  /** Time until the next host or URL may be called again; undefined if none is left alone. */
+  readonly slots: ReadonlyMap<StateId, ReceiverSlot>;
+  /** The time until the next host or URL may be called again. Undefined if none has a pause. */
   readonly nextMs: number | undefined;
 }
 
 export class Backlog {
   readonly #self: string;
-  /** Of all nodes. */
+  /** The pending states of all nodes. */
   readonly #states = new Map<StateId, Waiting>();
-  /** Of this node; in each map the next one comes first. */
+  /** The states in this node's share, by host. In each map, the host or URL whose turn is next comes first. */
   #hosts = new Map<string, Host>();
   #callers: readonly string[] = [];
 
@@ -40,7 +40,7 @@ export class Backlog {
     this.#self = self;
   }
 
-  /** The record of a state after an entry; absent: it was deleted. */
+  /** Notes the record of a state after an entry. Undefined means that the state was deleted. */
   set(id: StateId, state: State | undefined): void {
     const known = this.#states.get(id);
     const { pendingSeq: seq, lastError } = state ?? {};
@@ -58,7 +58,7 @@ export class Backlog {
     this.#enqueue(waiting, lastError === undefined);
   }
 
-  /** The nodes that make callbacks, in the same order on all nodes. */
+  /** Divides the states among the nodes that make callbacks. The list must have the same order on all nodes. */
   share(callers: readonly string[]): void {
     if (callers.join() === this.#callers.join()) return;
     const silent = new Set([...this.#hosts.values()].flatMap((host) => [...host.silent]));
@@ -67,9 +67,9 @@ export class Backlog {
     for (const waiting of this.#states.values()) this.#enqueue(waiting, silent.has(waiting.id));
   }
 
-  /** Takes states for which there is room, and reserves their places. */
+  /** Takes the states for which there is room, and reserves their slots. */
   take(receivers: Receivers, nowMs: number, max: number): Chosen {
-    const places = new Map<StateId, ReceiverSlot>();
+    const slots = new Map<StateId, ReceiverSlot>();
     let nextMs: number | undefined;
     const isLater = (pauseMs: number) => {
       if (pauseMs > 0) nextMs = Math.min(nextMs ?? Infinity, pauseMs);
@@ -78,15 +78,15 @@ export class Backlog {
     const canCall = (one: Receiver) => !isLater(receivers.pausedMs(one, nowMs)) && receivers.hasRoom(one);
     // A host that goes to the end of the map gets its next turn in the same loop.
     for (const [name, host] of this.#hosts) {
-      if (receivers.isFull || places.size >= max) break;
+      if (receivers.isFull || slots.size >= max) break;
       if (isLater(receivers.blockedMs(name, nowMs)) || !receivers.hostHasRoom(name)) continue;
       const waiting = nextOf(host, this.#states, canCall);
       if (waiting === undefined) continue;
       this.#dequeue(waiting);
-      places.set(waiting.id, receivers.started(waiting));
+      slots.set(waiting.id, receivers.started(waiting));
       if (this.#hosts.delete(name)) this.#hosts.set(name, host);
     }
-    return { places, nextMs };
+    return { slots, nextMs };
   }
 
   /** Whether a state of this node waits for the URL. */
@@ -94,13 +94,13 @@ export class Backlog {
     return this.#hosts.get(host)?.urls.has(uri) ?? false;
   }
 
-  /** The state was taken, but is still pending. */
+  /** Queues a state again that {@link take} has returned, but that is still pending. */
   restore(id: StateId): void {
     const waiting = this.#states.get(id);
     if (waiting !== undefined) this.#enqueue(waiting, false);
   }
 
-  /** States of hosts that cannot be reached and that do not say so, with one error. */
+  /** Finds a host that cannot be reached, and returns its error with those of its states that do not show it yet. */
   silent(receivers: Receivers, max: number): { readonly ids: readonly StateId[]; readonly error: string } | undefined {
     for (const [name, host] of this.#hosts) {
       const error = host.silent.size === 0 ? undefined : receivers.errorOf(name);

@@ -1,5 +1,5 @@
 /**
- * Makes one callback: one POST and one answer, within limits of time and size.
+ * Makes one callback: one POST and one response, within limits of time and size.
  *
  * It follows no redirects, uses no proxies and decompresses nothing. Each call checks the address that it connects to
  * (guard.ts). An error becomes a result with a text from failure.ts, so that the owner of the state learns nothing
@@ -16,13 +16,13 @@ import { failureOf, readRetryAfter } from "./failure.js";
 export type CallResult =
   /** 200 or 201 with a body. */
   | { readonly kind: "state"; readonly body: Buffer }
-  /** 202, 204: the receiver puts the state back itself, later. */
+  /** 202 or 204: the receiver commits the state itself, later. */
   | { readonly kind: "accepted" }
-  /** 410. */
+  /** 410: the receiver is gone for good. */
   | { readonly kind: "gone" }
   /**
-   * `unreachable`: there was no connection. `isStale`: a connection from an earlier call broke before the answer. Perhaps
-   * the receiver had closed it and knows nothing of this call, perhaps it has done its work.
+   * `unreachable` means that there was no connection. `isStale` means that a connection from an earlier call broke
+   * before the response. The receiver may have closed it and know nothing of this call, or it may have done its work.
    */
   | {
       readonly kind: "failed";
@@ -35,15 +35,15 @@ export type CallResult =
 export interface CallerOptions {
   readonly allow: CallbackAllow;
   readonly resolve: Resolve;
-  /** From the start of the call to the last byte of the answer. */
+  /** The time from the start of the call to the last byte of the response. */
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
   /** Connections to one host. */
   readonly socketsPerHost: number;
   readonly now: () => number;
-  /** Until the connection is open. */
+  /** The longest time until the connection is open. */
   readonly connectMs?: number;
-  /** Between two pieces of the answer. */
+  /** The longest time between two pieces of the response. */
   readonly idleMs?: number;
 }
 
@@ -76,7 +76,7 @@ export class Caller {
     this.#https = new HttpsAgent(agent);
   }
 
-  /** Never rejects. */
+  /** Makes the call. A failure becomes a result, so the promise never rejects. */
   call(call: Call): Promise<CallResult> {
     let url: URL;
     try {
@@ -233,7 +233,7 @@ class OpenCall {
     this.#over = true;
     clearTimeout(this.#connecting);
     clearTimeout(this.#deadline);
-    // After an answer without a body the connection can be used again. Other bodies are not worth the wait.
+    // After a response without a body, the connection can be used again. Other bodies are not worth the wait.
     const isShort = this.#response?.headers["content-length"] === "0" || this.#response?.statusCode === 204;
     if (isShort) this.#response?.resume();
     else if (result.kind !== "state") this.#request.destroy();

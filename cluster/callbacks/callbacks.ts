@@ -1,8 +1,8 @@
 /**
  * The callbacks of this node: takes states with a callback, as many as it can call, and calls their URIs.
  *
- * In cluster version 1 it polls for them, and the log chooses. From version 2 on it says in the log that it makes
- * callbacks, and chooses its share of the pending states itself.
+ * The node says in the log that it makes callbacks, and chooses its share of the pending states itself. In cluster
+ * version 1 it polls for them instead (earlier/polled-calls.ts).
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
@@ -33,9 +33,9 @@ export interface CallbacksOptions {
   readonly epoch: number;
   readonly newRef: () => Ref;
   readonly hooks: {
-    /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
+    /** Renders a delivery as the JSON of the API. @throws SlctError if the receiver may not get it */
     readonly render: (delivery: StateDelivery, restore: Restore | undefined) => Buffer;
-    /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
+    /** Turns the response to a callback into a command. @throws SlctError if it is not a valid state */
     readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
     readonly logger: Pick<Logger, "info" | "warn">;
   };
@@ -61,9 +61,9 @@ const loadMax = 500;
 
 export class Callbacks {
   readonly #options: CallbacksOptions;
-  /** In cluster version 1: polls for states. */
+  /** Polls for states, but only in cluster version 1. */
   readonly #slots: CallbackSlots;
-  /** From version 2 on: a poll that gets nothing, and shows that this node makes callbacks. */
+  /** Parks a poll that gets nothing, and only shows the other nodes that this node makes callbacks. */
   readonly #sign: CallbackSlots;
   readonly #claims: Claims;
   readonly #dispatcher: Dispatcher;
@@ -104,7 +104,7 @@ export class Callbacks {
       receivers: this.#dispatcher.receivers,
       leaseMs,
       submit,
-      call: (delivery, place) => this.#dispatcher.call(delivery, place),
+      call: (delivery, slot) => this.#dispatcher.call(delivery, slot),
       now: () => context.stampMs(),
       time,
     });
@@ -141,7 +141,7 @@ export class Callbacks {
       if (isOwn && effect.type === "state.paused" && effect.state) this.#reports.onPaused(effect.state);
     }
     if (command.kind === "configure") this.#followVersion();
-    // It ended everything that this node had parked.
+    // The command has ended everything that this node had parked.
     if (command.kind === "forget" && command.node === config.id && command.epoch > epoch)
       (this.#chooses ? this.#sign : this.#slots).onForgotten(index);
     if (!this.#chooses) return;
@@ -152,7 +152,7 @@ export class Callbacks {
     this.#pump();
   }
 
-  /** Takes no more states. Calls that run go on, and states whose claim is under way are still taken. */
+  /** Takes no more states. Running calls continue, and states whose claim is under way are still taken. */
   stop(): void {
     this.#isStopping = true;
     this.#slots.stop();
@@ -171,7 +171,9 @@ export class Callbacks {
     if (this.#chooses && !this.#isStopping) this.#claims.pump();
   }
 
-  /** The cluster version never falls. */
+  /**
+   * Switches from polls to claims once the cluster has that feature. The cluster version never falls, so this is final.
+   */
   #followVersion(): void {
     const { store, machine } = this.#options.context;
     if (this.#chooses || !has(versionIn(store), "claims")) return;
@@ -181,7 +183,7 @@ export class Callbacks {
     this.#claims.onCallers(machine.callers);
   }
 
-  /** States that were pending before this node started. */
+  /** Loads the states that were pending before this node started. */
   async #load(): Promise<void> {
     const { machine, store, environment } = this.#options.context;
     const ids = machine.pendingCallbacks;

@@ -1,8 +1,8 @@
 /**
  * Chooses the states that this node calls, and claims them in the log. Used from cluster version 2 on.
  *
- * It claims only what it can call at once. What waits for a slow or dead receiver stays as it is in the log, and costs
- * nothing there.
+ * The node claims only the states that it can call at once. A state that waits for a slow or dead receiver stays
+ * pending, and costs no entries in the log.
  */
 import type { Command } from "../../select/command.js";
 import type { StateDelivery } from "../../select/outcome.js";
@@ -17,16 +17,16 @@ export interface ClaimsOptions {
   readonly receivers: Receivers;
   readonly leaseMs: number;
   readonly submit: (command: Command) => Promise<Committed>;
-  /** Makes the call, and ends the use of the place. */
-  readonly call: (delivery: StateDelivery, place: ReceiverSlot) => void;
+  /** Makes the call, and frees the slot afterwards. */
+  readonly call: (delivery: StateDelivery, slot: ReceiverSlot) => void;
   /** The clock of leases, unix ms. */
   readonly now: () => number;
   readonly time: Time;
 }
 
-/** Claims under way. What becomes pending in the meantime goes into the next one. */
+/** The most claims under way. States that become pending in the meantime go into the next claim. */
 const claimsMax = 4;
-/** States of one entry. */
+/** The most states in one entry. */
 const claimMax = 256;
 const holdMax = 256;
 /** Pause after an entry that could not be proposed, and between two that tell states why they wait. */
@@ -35,7 +35,7 @@ const retryMs = 500;
 export class Claims {
   readonly #options: ClaimsOptions;
   readonly #backlog: Backlog;
-  /** Places of states whose claim is under way. */
+  /** The slots of the states whose claim is under way. */
   readonly #claimed = new Map<StateId, ReceiverSlot>();
   readonly #underWay = new Set<Promise<unknown>>();
   #isPumping = false;
@@ -48,7 +48,7 @@ export class Claims {
     this.#backlog = new Backlog(options.self);
   }
 
-  /** A state after an entry; absent: it was deleted. */
+  /** Notes the record of a state after an entry. Undefined means that the state was deleted. */
   onState(id: StateId, state: State | undefined): void {
     this.#backlog.set(id, state);
   }
@@ -57,25 +57,25 @@ export class Claims {
     this.#backlog.share(callers);
   }
 
-  /** The claim of `ids`, or their put-back, was applied. It may come after this node had given it up. */
+  /** The claim of `ids`, or their commit, was applied. That may happen after this node has given the claim up. */
   onClaimed(ids: readonly StateId[], deliveries: readonly StateDelivery[]): void {
     const { receivers, call, now } = this.#options;
     const taken = new Map(deliveries.map((delivery) => [delivery.state.id, delivery]));
     for (const id of ids) {
-      const place = this.#claimed.get(id);
+      const slot = this.#claimed.get(id);
       this.#claimed.delete(id);
       const delivery = taken.get(id);
-      if (delivery !== undefined) call(delivery, place ?? receivers.started(receiverOf(delivery.state)));
+      if (delivery !== undefined) call(delivery, slot ?? receivers.started(receiverOf(delivery.state)));
       else {
-        if (place !== undefined) receivers.ended(place, "unused", now());
+        if (slot !== undefined) receivers.ended(slot, "unused", now());
         this.#backlog.restore(id);
       }
     }
   }
 
   /**
-   * A state that was called is put back: may this node take it again in the same entry? Not if others wait for the same
-   * receiver. End it with {@link onClaimed}.
+   * Decides whether this node may take a state again in the entry that commits it, and reserves a slot if so. It may
+   * not if other states wait for the same receiver. {@link onClaimed} ends the reservation.
    */
   reserve(state: State): boolean {
     const receiver = receiverOf(state);
@@ -86,7 +86,10 @@ export class Claims {
     return true;
   }
 
-  /** Claims what can be called, soon: once for all that changes now. Call it when states, receivers or callers have changed. */
+  /**
+   * Schedules one claim for all changes of this turn of the event loop. Call it when states, receivers or callers have
+   * changed.
+   */
   pump(): void {
     if (this.#isPumping || this.#isStopped) return;
     this.#isPumping = true;
@@ -110,18 +113,18 @@ export class Claims {
 
   async #claim(): Promise<void> {
     const { receivers, leaseMs, submit, now, time } = this.#options;
-    const { places, nextMs } = this.#backlog.take(receivers, now(), claimMax);
+    const { slots, nextMs } = this.#backlog.take(receivers, now(), claimMax);
     this.#cancelNext();
     if (nextMs !== undefined) this.#cancelNext = time.after(nextMs, () => this.pump());
-    if (places.size === 0) return;
-    for (const [id, place] of places) this.#claimed.set(id, place);
-    const ids = [...places.keys()];
+    if (slots.size === 0) return;
+    for (const [id, slot] of slots) this.#claimed.set(id, slot);
+    const ids = [...slots.keys()];
     const claim = submit({ kind: "claim", ids, leaseMs });
     this.#underWay.add(claim);
     try {
       await claim;
     } catch {
-      // If it is applied later all the same, the states are called then.
+      // If the claim is applied later all the same, the states are called then.
       this.onClaimed(ids, []);
       await pause(time, retryMs);
     }

@@ -1,8 +1,8 @@
 /**
- * Delivers states to their receivers: one call for each hand-out, and its result as a command.
+ * Delivers states to their receivers: makes one call for each delivery, and proposes its result as a command.
  *
- * The command has the lock of the hand-out, so the log refuses one that comes too late. If no result can be proposed,
- * the lease ends, and the state is handed out again.
+ * The command has the lock of the delivery, so the engine refuses it if it comes too late. If no result can be
+ * proposed, the lease ends, and the state is delivered again.
  */
 import { setMaxListeners } from "node:events";
 import { SlctError } from "../../protocol/errors.js";
@@ -20,7 +20,9 @@ import { parseAllow } from "./guard.js";
 import type { ReceiverSlot, SlotEnd, Receivers } from "./receivers.js";
 import { parseSecret, webhookHeaders, webhookId, type WebhookSecret } from "./webhook.js";
 
-/** How a hand-out ended. `lost`: its lease ended first, or the cluster did not take the result. */
+/**
+ * How a delivery ended, as the metrics label it. `lost`: its lease ended first, or the cluster did not take the result.
+ */
 export type CallbackEnd = "put" | "accepted" | "gone" | "failed" | "lost" | "givenBack";
 
 export interface DeliveryOptions {
@@ -29,23 +31,23 @@ export interface DeliveryOptions {
   readonly nodeId: string;
   /** @throws SlctError `no_leader`, `overloaded`, `timeout` */
   readonly propose: (command: Command) => Promise<Committed>;
-  /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
+  /** Renders a delivery as the JSON of the API. @throws SlctError if the receiver may not get it */
   readonly render: (delivery: StateDelivery) => Buffer;
-  /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
+  /** Turns the response to a callback into a command. @throws SlctError if it is not a valid state */
   readonly parse: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** Uniform in [0, 1). */
   readonly random: () => number;
   /** The clock of leases, unix ms. */
   readonly now: () => number;
   readonly onEnd: (end: CallbackEnd) => void;
-  /** Whether the state may be handed out to this node again when it is put back. */
+  /** Whether the entry that commits the state may deliver it to this node again. */
   readonly reserve?: (state: State) => boolean;
-  /** It was not handed out. */
+  /** Ends that reservation, in case the entry has not delivered the state. */
   readonly release?: (id: string) => void;
   readonly resolve?: Resolve;
 }
 
-/** A state that was handed out to this node. */
+/** A state that was delivered to this node. */
 export interface Job {
   readonly delivery: StateDelivery;
   readonly id: string;
@@ -55,10 +57,15 @@ export interface Job {
 }
 
 const retryMs = { first: 50, max: 1000 };
-/** When the node stops, calls have this long to end. Then they are aborted, and have as long to give states back. */
+/**
+ * When the node stops, calls have this long to end. Then they are aborted, and have as long again to release their
+ * states.
+ */
 const closeMs = 700;
-/** A state whose receiver cannot be reached waits no longer than this, so that it goes on soon after a repair. */
+/** A state whose receiver cannot be reached waits no longer than this, so that it continues soon after a repair. */
 const unreachableMsMax = 60_000;
+/** With this share of its lease left, a state is called in any case, even if the lease is shorter than the timeout. */
+const freshShare = 0.9;
 
 export class Delivery {
   readonly #options: DeliveryOptions;
@@ -95,12 +102,19 @@ export class Delivery {
     return undefined;
   }
 
-  /** Resolves when the result is in the log. The place is free as soon as the call has ended. */
-  call(job: Job, place: ReceiverSlot): Promise<void> {
-    return this.#track(this.#callAndSettle(job, place));
+  /** Resolves when the result is in the log. The slot is free as soon as the call has ended. */
+  call(job: Job, slot: ReceiverSlot): Promise<void> {
+    return this.#track(this.#callAndSettle(job, slot));
   }
 
-  giveBack(job: Job, delayMs: number): Promise<void> {
+  /** Whether enough of the lease is left for a call. */
+  isFresh({ leaseEndsMs, delivery }: Job): boolean {
+    const leftMs = leaseEndsMs - this.#options.now();
+    return leftMs >= this.#options.config.timeoutMs || leftMs >= (delivery.state.lock?.leaseMs ?? 0) * freshShare;
+  }
+
+  /** Releases the lease without a call. */
+  release(job: Job, delayMs: number): Promise<void> {
     const jittered = Math.round(delayMs * (1 + this.#options.random() / 2));
     return this.#track(this.#unlock(job, jittered));
   }
@@ -119,10 +133,10 @@ export class Delivery {
     return work.finally(() => this.#running.delete(work));
   }
 
-  async #callAndSettle(job: Job, place: ReceiverSlot): Promise<void> {
+  async #callAndSettle(job: Job, slot: ReceiverSlot): Promise<void> {
     const { now, onEnd } = this.#options;
     const result = await this.#send(job);
-    this.#receivers.ended(place, this.#endOf(result), now());
+    this.#receivers.ended(slot, this.#endOf(result), now());
     onEnd(await this.#settle(job, result));
   }
 
@@ -216,7 +230,11 @@ export class Delivery {
     return Math.round(exact * (1 - jitter + 2 * jitter * this.#options.random()));
   }
 
-  /** Tries again until the lease ends: these commands may be applied twice. Undefined: it gave up. */
+  /**
+   * Proposes the command, and tries again until the lease ends. That is safe, because these commands may be applied
+   * twice.
+   * @returns undefined if it gave up
+   */
   async #propose(job: Job, command: Command): Promise<Outcome | undefined> {
     const { propose, now, random } = this.#options;
     for (let delayMs = retryMs.first; ; delayMs = Math.min(retryMs.max, delayMs * 2)) {

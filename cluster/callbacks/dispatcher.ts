@@ -1,30 +1,16 @@
 /**
- * The callback dispatcher of a node: makes the calls for the states that were handed out to it.
- *
- * In cluster version 1 the log hands out any state. Those whose receiver has no room wait in a queue here, or are given
- * back. From version 2 on, claims.ts takes only states that can be called at once.
+ * The callback dispatcher of a node: makes the calls for the states that were delivered to it.
  */
 import type { StateDelivery } from "../../select/outcome.js";
-import { Delivery, pause, type DeliveryOptions, type Job } from "./delivery.js";
-import { receiverOf, Receivers, type ReceiverSlot, type Receiver } from "./receivers.js";
+import { Delivery, type DeliveryOptions } from "./delivery.js";
+import { PolledCalls, type PolledCallsOptions } from "./earlier/polled-calls.js";
+import { Receivers, type ReceiverSlot } from "./receivers.js";
 
-export interface DispatcherOptions extends DeliveryOptions {
-  /** These slots are free again. */
-  readonly onFree: (slots: number) => void;
-  /** A call has ended, so there may be room for another one. */
-  readonly onRoom?: () => void;
+export interface DispatcherOptions extends DeliveryOptions, PolledCallsOptions {
   /** A host cannot be reached, or can be reached again (`error` absent). */
   readonly onHost?: (host: string, error?: string) => void;
 }
 
-/** With this share of its lease left a state is called in any case, even if the lease is shorter than the timeout. */
-const freshShare = 0.9;
-/** Length of the queue of states that wait for their host, per slot. */
-const queuePerSlot = 4;
-/** If the queue is full, a state is given back with this delay. */
-const surplusMs = 5000;
-/** Pause before the slot of such a state is free again, so that the node does not poll in a tight loop. */
-const settleMs = 250;
 /** The longest pause before a host that cannot be reached is tried again. */
 const blockedMsMax = 30_000;
 
@@ -32,11 +18,7 @@ export class Dispatcher {
   readonly receivers: Receivers;
   readonly #options: DispatcherOptions;
   readonly #delivery: Delivery;
-  readonly #queue: (Job & Receiver)[] = [];
-  /** States that were taken and whose slots were not reported as free yet. */
-  #held = 0;
-  #inFlight = 0;
-  #givingBack = 0;
+  readonly #polled: PolledCalls;
   #closing = false;
 
   /** @throws Error if a secret or an allowed destination of the configuration is not valid */
@@ -53,89 +35,28 @@ export class Dispatcher {
       ...(onHost && { onHost }),
     });
     this.#delivery = new Delivery(options, this.receivers);
+    this.#polled = new PolledCalls(options, this.#delivery, this.receivers);
   }
 
   /** Calls the receiver of a state that this node has claimed. */
-  call(delivery: StateDelivery, place: ReceiverSlot): void {
+  call(delivery: StateDelivery, slot: ReceiverSlot): void {
     const job = this.#delivery.jobOf(delivery);
-    const isFresh = job !== undefined && !this.#closing && this.#isFresh(job);
-    if (!isFresh) this.receivers.ended(place, "unused", this.#options.now());
+    const isFresh = job !== undefined && !this.#closing && this.#delivery.isFresh(job);
+    if (!isFresh) this.receivers.ended(slot, "unused", this.#options.now());
     if (job === undefined) return;
-    const ended = isFresh ? this.#delivery.call(job, place) : this.#delivery.giveBack(job, 0);
+    const ended = isFresh ? this.#delivery.call(job, slot) : this.#delivery.release(job, 0);
     void ended.then(() => this.#options.onRoom?.());
   }
 
-  /** Calls the URIs of these states. Gives back those that it cannot call in time. */
+  /** Calls the receivers of states that a poll has brought: see earlier/polled-calls.ts. */
   take(deliveries: readonly StateDelivery[]): void {
-    this.#held += deliveries.length;
-    for (const delivery of deliveries) {
-      const job = this.#delivery.jobOf(delivery);
-      if (job === undefined) continue;
-      if (this.#isFresh(job)) this.#place({ ...job, ...receiverOf(delivery.state) });
-      else this.#giveBack(job, 0);
-    }
-    this.#release();
+    this.#polled.take(deliveries);
   }
 
   /** Resolves when all calls have ended, after 1.4 s at the latest. */
   close(): Promise<void> {
     this.#closing = true;
-    for (const job of this.#queue.splice(0)) this.#giveBack(job, 0);
+    this.#polled.close();
     return this.#delivery.close();
-  }
-
-  /** Whether enough of the lease is left for a call. */
-  #isFresh({ leaseEndsMs, delivery }: Job): boolean {
-    const leftMs = leaseEndsMs - this.#options.now();
-    return leftMs >= this.#options.config.timeoutMs || leftMs >= (delivery.state.lock?.leaseMs ?? 0) * freshShare;
-  }
-
-  #place(job: Job & Receiver): void {
-    const { config, now } = this.#options;
-    const blockedMs = Math.max(this.receivers.blockedMs(job.host, now()), this.receivers.pausedMs(job, now()));
-    if (this.#closing) this.#giveBack(job, 0);
-    else if (blockedMs > 0) this.#giveBack(job, blockedMs);
-    else if (this.receivers.hasRoom(job)) this.#run(job);
-    else if (this.#queue.length < queuePerSlot * config.slots) this.#queue.push(job);
-    else this.#giveBack(job, surplusMs);
-  }
-
-  #run(job: Job & Receiver): void {
-    this.#inFlight++;
-    void this.#delivery.call(job, this.receivers.started(job)).then(() => {
-      this.#inFlight--;
-      this.#pump();
-    });
-  }
-
-  #giveBack(job: Job, delayMs: number): void {
-    this.#givingBack++;
-    const work = async () => {
-      await this.#delivery.giveBack(job, delayMs);
-      if (!this.#closing) await pause(settleMs);
-      this.#givingBack--;
-      this.#pump();
-    };
-    void work();
-  }
-
-  /** A call has ended: others that wait for its host, or for a slot, can start. */
-  #pump(): void {
-    const { config, now } = this.#options;
-    const waiting = this.#queue.splice(0);
-    for (const job of waiting) {
-      if (job.leaseEndsMs - now() < config.timeoutMs) this.#giveBack(job, surplusMs);
-      else this.#place(job);
-    }
-    this.#release();
-    this.#options.onRoom?.();
-  }
-
-  /** Reports free slots. A state in the queue needs none: it waits for its host, and others can be called. */
-  #release(): void {
-    const free = this.#held - this.#inFlight - this.#givingBack;
-    if (free <= 0) return;
-    this.#held -= free;
-    if (!this.#closing) this.#options.onFree(free);
   }
 }

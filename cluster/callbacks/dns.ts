@@ -19,7 +19,7 @@ const queueMax = 32;
 export interface ResolveOptions {
   /** Name servers, `ip:port`; the system's if absent. */
   readonly servers?: readonly string[];
-  /** Timeout of one question, which is asked twice. */
+  /** The timeout of one query, which is sent twice. */
   readonly timeoutMs?: number;
 }
 

@@ -1,14 +1,14 @@
 /**
  * The reasons why a callback failed, as a closed set of texts.
  *
- * They are stored with the state and shown to its owner, so they must not reveal the network of the service or repeat
- * parts of an answer.
+ * The texts are stored with the state and shown to its owner, so they must not reveal the network of the service or
+ * repeat parts of a response.
  */
 import { SlctError } from "../../protocol/errors.js";
 
 export interface Failure {
   readonly text: string;
-  /** It may mean that the host cannot be reached, and not only that this answer cannot be used. */
+  /** The failure may mean that the host cannot be reached, and not only that this response cannot be used. */
   readonly isOfNetwork: boolean;
 }
 
@@ -27,7 +27,7 @@ const texts: Readonly<Record<string, string>> = {
   EDEADLINE: "not answered within the deadline",
 };
 
-/** The host answered, but the answer cannot be used. */
+/** The failures in which the host has ofResponse, but the response cannot be used. */
 const responseTexts: Readonly<Record<string, string>> = {
   EIDLE: "the answer stopped halfway",
   ETOOLARGE: "the answer is too large",
@@ -40,8 +40,8 @@ const errorCharsMax = 500;
 export function failureOf(error: unknown): Failure {
   if (error instanceof SlctError) return { text: `${error.code}: ${error.message}`, isOfNetwork: false };
   const code = (error as NodeJS.ErrnoException | null)?.code ?? "";
-  const responded = responseTexts[code];
-  if (responded !== undefined) return { text: responded, isOfNetwork: false };
+  const ofResponse = responseTexts[code];
+  if (ofResponse !== undefined) return { text: ofResponse, isOfNetwork: false };
   if (code.startsWith("HPE_")) return { text: "the answer is not valid HTTP", isOfNetwork: false };
   const known = texts[code];
   if (known !== undefined) return { text: known, isOfNetwork: true };
@@ -59,7 +59,8 @@ export function sanitise(text: string): string {
 /** Reads `Retry-After`, which is seconds or a date. @returns ms from now; undefined if it is neither or in the past */
 export function readRetryAfter(value: string | undefined, nowMs: number): number | undefined {
   if (value === undefined) return undefined;
-  const isDate = /^[A-Z][a-z]{2}, .* GMT$/.test(value);
-  const delayMs = /^[0-9]{1,9}$/.test(value) ? Number(value) * 1000 : isDate ? Date.parse(value) - nowMs : NaN;
+  let delayMs = NaN;
+  if (/^[0-9]{1,9}$/.test(value)) delayMs = Number(value) * 1000;
+  else if (/^[A-Z][a-z]{2}, .* GMT$/.test(value)) delayMs = Date.parse(value) - nowMs;
   return delayMs > 0 ? delayMs : undefined;
 }

@@ -171,7 +171,7 @@ function parseAddress(text: string): Address | undefined {
   return isMapped ? (address as ipaddr.IPv6).toIPv4Address() : address;
 }
 
-/** In lower case, without a final dot. */
+/** The host in lower case, without a final dot. */
 export function bareHost(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
 }

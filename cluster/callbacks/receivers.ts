@@ -1,8 +1,8 @@
 /**
  * The receivers of this node's callbacks: how many calls run for each, and which hosts cannot be reached.
  *
- * A host may use as many places as are still free, and a URL as many as its host has left. So a slow or silent receiver
- * always leaves places for others, however many states wait for it.
+ * A host may use as many slots as are still free, and a URL as many as its host has left. So a slow or silent receiver
+ * always leaves slots for others, however many states wait for it.
  *
  * A URL that asks for a pause, with 429 or `Retry-After`, gets one for all its states, and then slowly more calls again.
  *
@@ -12,9 +12,9 @@
 import type { State } from "../../select/types.js";
 
 export interface ReceiversOptions {
-  /** Calls at the same time. */
+  /** The most calls at the same time. */
   readonly slots: number;
-  /** To one URL. Default: as many as leave room for others. */
+  /** The most calls to one URL. Default: as many as leave room for others. */
   readonly urlSlots?: number;
   /** The first pause of a host; each further one is `factor` times as long. */
   readonly firstMs: number;
@@ -27,7 +27,7 @@ export interface ReceiversOptions {
 }
 
 export interface Receiver {
-  /** With the port. Empty if the URI is not valid. */
+  /** The host with its port. Empty if the URI is not valid. */
   readonly host: string;
   readonly uri: string;
 }
@@ -37,7 +37,7 @@ export function receiverOf({ callback }: Pick<State, "callback">): Receiver {
   return { host: URL.canParse(uri) ? new URL(uri).host : "", uri };
 }
 
-/** The place of one call, with the pauses of its host at its start. */
+/** The slot of one call, with the number of pauses that its host had when the call started. */
 export interface ReceiverSlot extends Receiver {
   readonly pauses: number;
 }
@@ -45,7 +45,7 @@ export interface ReceiverSlot extends Receiver {
 /** `unused`: there was no call. An error: no connection could be made. `pauseMs`: the receiver asked to wait. */
 export type SlotEnd = "reached" | "unused" | { readonly error: string } | { readonly pauseMs: number };
 
-/** A URL that has asked to wait. After its pause it gets one call at a time, and one more with each answer. */
+/** A URL that has asked to wait. After its pause it gets one call at a time, and one more with each response. */
 interface Busy {
   untilMs: number;
   slots: number;
@@ -71,7 +71,7 @@ const busyMax = 10_000;
 export class Receivers {
   readonly #options: ReceiversOptions;
   readonly #hosts = new Map<string, Host>();
-  /** By URL, the last one that asked at the end. */
+  /** The URLs that have asked to wait. The one that asked last is at the end. */
   readonly #busy = new Map<string, Busy>();
   #inFlight = 0;
 

@@ -37,7 +37,7 @@ export class Reports {
     else logger.warn({ event: "callbacks", host, error }, "callbacks: the host cannot be reached, and its states wait");
   }
 
-  /** Only states that failed: others were paused by a client. */
+  /** Reports only the states that were paused for failing, because a client has paused the others on purpose. */
   onPaused(state: State): void {
     const { callback, paused, lastError = "" } = state;
     if (callback === undefined || !isOutOfAttempts(paused?.reason)) return;

@@ -1,7 +1,7 @@
 /**
  * Requests as many callback jobs from the log as this node has free slots.
  *
- * It proposes one poll at a time. Slots that become free in the meantime go into the next one.
+ * The node proposes one poll at a time. Slots that become free in the meantime go into the next poll.
  */
 import type { Command } from "../../select/command.js";
 import type { StateDelivery } from "../../select/outcome.js";
@@ -10,7 +10,7 @@ import { pause, systemTime, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 
 export interface CallbackSlotsOptions {
-  /** `caller`: it gets no states, but shows that this node makes callbacks. */
+  /** A poll for `caller` gets no states, but shows that this node makes callbacks. */
   readonly for: "callback" | "caller";
   readonly slots: number;
   readonly leaseMs: number;
@@ -35,7 +35,7 @@ export class CallbackSlots {
   readonly #options: CallbackSlotsOptions;
   /** Slots without a poll or a call. */
   #free: number;
-  /** By the `seq` of the ref. */
+  /** The polls, by the `seq` of their refs. */
   readonly #polls = new Map<number, Poll>();
   #polling = false;
   /** Index of the last entry that ended everything that this node had parked. */
@@ -101,11 +101,11 @@ export class CallbackSlots {
     while (!this.#stopped) {
       try {
         const { index, outcome } = await this.#options.submit(command);
-        // It may have been parked after the withdrawal.
+        // The poll may have been parked after the withdrawal of `stop`, so it is withdrawn again.
         if (this.#stopped) return this.#withdraw([poll.ref]);
         if (outcome.ok && command.kind === "demand") {
           poll.parkedIndex = index;
-          // The entry that ended it may have been applied in the same batch, before this code could run.
+          // The entry that ended the poll may have been applied in the same batch, before this code could run.
           if (index <= this.#forgottenIndex) this.#release(poll);
           return;
         }
@@ -114,7 +114,7 @@ export class CallbackSlots {
         if (!outcome.ok) await this.#pause();
         return;
       } catch {
-        // Nobody knows whether it is parked, so withdraw it before the next poll.
+        // The poll may or may not be parked, so it is withdrawn before the next poll.
         command = { kind: "withdraw", refs: [poll.ref] };
         await this.#pause();
       }

@@ -27,7 +27,7 @@ export function parseSecret(text: string): WebhookSecret {
 }
 
 /**
- * Names one hand-out: a repetition of the call has the same ID, the next attempt another one. The state ID is
+ * Names one delivery: a repetition of the call has the same ID, and the next attempt has another one. The state ID is
  * percent-encoded with its dots, because dots separate the signed parts.
  */
 export function webhookId(stateId: string, version: number): string {

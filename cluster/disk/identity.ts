@@ -21,7 +21,10 @@ export interface Identity {
   readonly epoch: number;
   /** The voters that the cluster was founded with, fixed at the first start. Empty in a node that joined later. */
   readonly members: readonly Address[];
-  /** The directory was made from this backup, and its log ended at `index` then. Release 0.2.0 did not write it. */
+  /**
+   * The directory was made from this backup, and its log ended at `index` then. Some restored directories lack this
+   * field.
+   */
   readonly restored?: { readonly backup: string; readonly index: Index };
   /** Hash of the cluster's seed, once this node has applied it. After a crash the records may lack it. */
   readonly seed?: string;

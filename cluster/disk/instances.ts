@@ -143,7 +143,7 @@ export function setBackText(id: NodeId): string {
   );
 }
 
-/** The reason that a node with another directory gets. */
+/** The reason that a node gets when it is refused because of its directory. */
 export function strangerText(id: NodeId, by: NodeId): string {
   return (
     `node ${by} knows node ${id} with another data directory: this one was emptied, restored or copied, and has not what ` +

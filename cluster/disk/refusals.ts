@@ -10,7 +10,7 @@ import { bans, type Ban } from "../links.js";
 import { readIfThere, replaceFile } from "./directory.js";
 
 export class Refusals {
-  /** Absent: they are kept only in memory. */
+  /** The file of the refusals. Undefined if they are kept only in memory. */
   readonly file: string | undefined;
   readonly #known: Map<NodeId, Ban>;
 
@@ -25,7 +25,7 @@ export class Refusals {
     return [...this.#known].filter(([, known]) => known === ban).map(([id]) => id);
   }
 
-  /** Durable when it returns. */
+  /** Notes a refusal, which is durable when this returns. */
   note(by: NodeId, ban: Ban): void {
     if (this.#known.get(by) === ban) return;
     this.#known.set(by, ban);

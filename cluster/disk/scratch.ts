@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 export const scratchPrefix = ".slct-scratch-";
 
-/** A directory in use is touched so often, because a process on another machine cannot see its owner. */
+/** A directory in use is touched this often, because a process on another machine cannot see whether its owner runs. */
 const touchMs = 60_000;
 const untouchedMsMax = 3_600_000;
 

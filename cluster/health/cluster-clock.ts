@@ -19,7 +19,9 @@ export interface ClusterClockOptions {
 export const skewMsMax = 250;
 /** Older readings do not count: in an hour, monotonic clocks can drift apart by 0.4 s. */
 const heardMsMax = 3_600_000;
-/** Readings per member. The one with the latest time counts, because a slow message makes a clock look late. */
+/**
+ * The readings that are kept for each member. The latest time counts, because a slow message makes a clock look late.
+ */
 const readingsMax = 4;
 /**
  * Messages that arrive within this time of each other count as one reading. Members send one message per second. If this

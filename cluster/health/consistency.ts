@@ -20,7 +20,10 @@ export interface ConsistencyOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Before a hash the store writes its changed records. Every two seconds, this is little compared to the log. */
+/**
+ * The period of the hashes. Before each hash the store writes its changed records, which at this rate costs little
+ * compared to the log.
+ */
 export const periodMs = 2000;
 /** Hashes kept per replica: those of some minutes. */
 const marksMax = 128;
@@ -113,7 +116,10 @@ export class Consistency {
     this.#judge();
   }
 
-  /** Members whose data cannot be compared at all, because it is that of another cluster: one text for each. */
+  /**
+   * Notes the members whose data cannot be compared at all, because it is that of another cluster. Each has one
+   * message.
+   */
   onConflicts(conflicts: readonly string[]): void {
     if (conflicts.length === 0 && this.#conflicts.length === 0) return;
     this.#conflicts = conflicts;

@@ -5,7 +5,7 @@ import type { NodeId } from "../../raft/types.js";
 import type { Alarms } from "./alarms.js";
 
 export interface FileStatus {
-  /** For people; undefined if all files are right. */
+  /** What is wrong with a file, for people. Undefined if all files are right. */
   readonly problem: string | undefined;
   /** Fingerprint of the tokens in use; undefined without tokens. */
   readonly tokens: string | undefined;
@@ -16,14 +16,14 @@ const differMsMax = 10_000;
 
 export class FileAlarms {
   readonly #alarms: Alarms;
-  /** Monotonic. */
+  /** Since when the tokens differ, by the monotonic clock. */
   #differSinceMs: number | undefined;
 
   constructor(alarms: Alarms) {
     this.#alarms = alarms;
   }
 
-  /** @param others the fingerprints of the members that answer and have tokens */
+  /** @param others the fingerprints of the members that respond and have tokens */
   check({ problem, tokens }: FileStatus, others: ReadonlyMap<NodeId, string>, nowMs: number): void {
     if (problem === undefined) this.#alarms.clear("bad_file");
     else this.#alarms.raise("bad_file", problem);

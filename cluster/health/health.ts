@@ -1,11 +1,12 @@
 /**
  * The health of this node and of the cluster: alarms, the clock for stamps, and what the leader refuses.
  *
- * A write needs the disks of a majority, so the leader refuses new work when too few voters have free space. It refuses all
- * writes if the records of any reachable member differ, because any member may answer requests. docs/operations.md
+ * A write needs the disks of a majority, so the leader refuses new work when too few voters have free space. It refuses
+ * all writes if the records of any reachable member differ, because any member may serve requests. docs/operations.md
  * explains each alarm.
  */
 import type { Logger } from "pino";
+import { present } from "../../protocol/frozen/present.js";
 import { quorumSize } from "../../raft/quorum.js";
 import type { NodeId } from "../../raft/types.js";
 import { Alarms } from "./alarms.js";
@@ -98,12 +99,7 @@ export class Health {
     const { latest } = this.consistency;
     const diskFreeBytes = this.#disk?.freeBytes;
     const tokens = this.#options.files?.().tokens;
-    return {
-      alarms: this.alarms.list,
-      ...(tokens !== undefined && { tokens }),
-      ...(diskFreeBytes !== undefined && { diskFreeBytes }),
-      ...(latest !== undefined && { stateHash: latest }),
-    };
+    return present({ alarms: this.alarms.list, tokens, diskFreeBytes, stateHash: latest });
   }
 
   /** @param atMs wall clock of `from` when it sent its status */
@@ -157,7 +153,7 @@ export class Health {
     this.consistency.close();
   }
 
-  /** Whether a write needs the disk of a voter with this alarm, because too few others answer and do not have it. */
+  /** Whether a write needs the disk of a voter with this alarm, because too few voters respond and do not have it. */
   #isShort(kind: "disk_low" | "disk_critical"): boolean {
     const voters = this.#options.voters();
     const raised = voters.filter((id) => this.#isRaised(kind, id));
@@ -187,7 +183,7 @@ export class Health {
     this.#checkFiles();
   }
 
-  /** As the last status of each says. A member that has sent none does not count. */
+  /** Goes by the last status of each member. A member that has sent none does not count. */
   hasMemberWithoutTokens(): boolean {
     return this.#options.others().some((id) => this.#heard.has(id) && this.#heard.get(id)?.tokens === undefined);
   }
@@ -203,8 +199,9 @@ export class Health {
   }
 
   /**
-   * This process was stopped, got no processor time, or was busy for too long. It may no longer be the leader and not know
-   * it yet. Its answers are right nevertheless: a write needs a majority in this term, and a read a later heartbeat round.
+   * This process was stopped, got no processor time, or was busy for too long. It may no longer be the leader and not
+   * know it yet. Its responses are still right, because a write needs a majority in this term, and a read a later
+   * heartbeat round.
    */
   #onStall(gapMs: number): void {
     this.#options.observeStall(gapMs / 1000);

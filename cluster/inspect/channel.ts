@@ -1,5 +1,5 @@
 /**
- * Answers about one channel: its traffic, its two queues, and its buffer. Every name is a channel.
+ * Inspects one channel: its traffic, its two queues, and its buffer. Every name is a channel.
  */
 import type { Buffered } from "../../select/channels/chan.js";
 import { nameOf } from "../../select/states/history.js";
@@ -9,7 +9,7 @@ import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspectio
 import { usersOf } from "./partners.js";
 import type { Paging, Reader } from "./reader.js";
 
-/** Of a value in the buffer. */
+/** The response shows only this many bytes of a value in the buffer. */
 const shownBytesMax = 1024;
 
 export function trafficOf(reader: Reader, chan: string): TrafficOut {
@@ -30,7 +30,10 @@ export function trafficOf(reader: Reader, chan: string): TrafficOut {
   };
 }
 
-/** Senders, then receivers. The cursor is the key of the next waiter. If that has left, the list begins again. */
+/**
+ * Lists the senders, then the receivers. The cursor is the key of the next waiter. If that has left, the list begins
+ * again.
+ */
 export function* waitersOf(reader: Reader, id: string, { cursor, limit }: Paging): Steps<WaitersOut> {
   const find = (key: string | undefined) => {
     const chan = reader.chan(id);
@@ -48,7 +51,7 @@ export function* waitersOf(reader: Reader, id: string, { cursor, limit }: Paging
   return { Waiters, Cursor: key ?? null };
 }
 
-/** The oldest first. The cursor is the position of the next value. */
+/** Lists the values in the buffer, the oldest first. The cursor is the position of the next value. */
 export function* valuesOf(reader: Reader, id: string, { cursor, limit }: Paging): Steps<ValuesOut> {
   const { first = 0, count = 0 } = reader.chan(id) ?? {};
   const Values: ValuesOut["Values"][number][] = [];

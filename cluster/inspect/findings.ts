@@ -5,11 +5,12 @@ import { isEnded } from "../../select/states/draft.js";
 import type { Steps } from "../../select/txn.js";
 import type { Chan, State } from "../../select/types.js";
 import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
-import { compensatingText } from "../../runs/format/owed.js";
+
 import { gaveUp } from "../../runs/format/pauses.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { gateAt } from "../../runs/views/waiting.js";
 import { waitersOf } from "./channel.js";
+import { mayHaveFailedCompensation } from "./earlier/compensations.js";
 import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
 import { findingOf, membersMax, problemIn } from "./problems.js";
@@ -27,9 +28,7 @@ export interface Survey {
 export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
   const { id, status, paused } = state;
   const lastError = errorOf(reader, state) ?? paused?.reason;
-  // Of a failed compensation, a worker up to 0.3 has left only this text.
-  const mayOwe = status === "failed" && lastError?.includes(compensatingText) === true;
-  const problem = paused || mayOwe ? problemIn(reader, state) : undefined;
+  const problem = paused || mayHaveFailedCompensation(status, lastError) ? problemIn(reader, state) : undefined;
   const own = problem && findingOf(problem, id);
   if (own) return own;
   if (status === "failed" || problem || gaveUp(paused?.reason)) {
@@ -45,12 +44,15 @@ export function* findInState(reader: Reader, state: State, survey: Survey): Step
   if (status !== "waiting") return undefined;
   const deadlock = deadlockOf(reader, yield* reachOf(reader, state, false), id);
   if (deadlock === undefined) return orphanOf(reader, state, survey);
-  // The first member reports the circle.
+  // Only the first member reports the deadlock, so that it appears once.
   if (deadlock.Members.some((other) => other < id && other.startsWith(survey.prefix))) return undefined;
   return deadlock.Until === undefined || survey.nowMs - deadlock.Since >= survey.olderMs ? deadlock : undefined;
 }
 
-/** No case of the state has a partner, and a select without a timer waits much longer than similar ones did. */
+/**
+ * The finding for a state none of whose cases has a partner, if a select without a timer has waited much longer than
+ * similar ones did.
+ */
 function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): FindingOut | undefined {
   const waits = reader.waits.get(state) ?? [];
   if (waits.some((wait) => isHidden(wait) || hasPartner(wait))) return undefined;
@@ -71,7 +73,9 @@ function hasPartner({ Op, Chan, Buffer, Partners }: WaitOut): boolean {
   );
 }
 
-/** A buffer of one without waiters is a lock that is held, or a value that is ready. */
+/**
+ * A buffer of one without waiters does not count as full, because it is a mutex that is held, or a value that is ready.
+ */
 export function isFull({ buffer, count, closed, sendq }: Chan): boolean {
   return buffer > 0 && count === buffer && !closed && (buffer > 1 || sendq.count > 0);
 }

@@ -1,5 +1,5 @@
 /**
- * The wait-for graph: the waiting cases of a state, the states that they lead to, and circles among them.
+ * The wait-for graph: the waiting cases of a state, the states that they lead to, and the deadlocks among them.
  *
  * Any one case wakes a state. So a cycle counts only if no known partner that can be reached from it is able to act (a
  * knot, in the OR model of deadlocks).
@@ -16,7 +16,7 @@ import { existing, isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";
 import { takeWaitOf, waitsOnlyForHolders } from "./takes.js";
 
-/** Cases of one state, and links that one search follows. */
+/** The most cases that are read of one state, and the most links that one search follows. */
 const casesMax = 1000;
 const linksMax = 2000;
 /** A select at a limit names it in one of its first cases. */
@@ -49,7 +49,7 @@ function waitOf(reader: Reader, state: State, select: Select, at: number): WaitO
   if (one === undefined || !("chan" in one) || (one.chan !== null && !reader.sees(one.chan))) return wait;
   wait.Chan = one.chan;
   if (one.chan === null) return wait;
-  const place = { chan: one.chan, side: one.op };
+  const position = { chan: one.chan, side: one.op };
   const chan = reader.chan(one.chan);
   const waiter = chan && reader.waiter(chan, one.op, keys.waiter(select.seq, at));
   if (waiter) {
@@ -59,12 +59,12 @@ function waitOf(reader: Reader, state: State, select: Select, at: number): WaitO
   } else if (one.notBeforeMs !== undefined) wait.At = one.notBeforeMs;
   const gate = gateAt(one.chan);
   if (gate !== undefined) wait.Partners = existing(reader, holdersOf(reader, gate).ids, "holder");
-  else if (isRoutine(reader, state, place) || servesLimit(state, select)) wait.Routine = true;
-  else wait.Partners = partnersOf(reader, state, place);
+  else if (isRoutine(reader, state, position) || servesLimit(state, select)) wait.Routine = true;
+  else wait.Partners = partnersOf(reader, state, position);
   return wait;
 }
 
-/** All other cases of a select at a limit are a part of that wait. */
+/** Whether the select waits at a gate. All its other cases are then a part of that wait. */
 function servesLimit({ id }: State, { cases }: Select): boolean {
   return isOfLimit(id) || cases.slice(0, limitCasesMax).some((one) => "chan" in one && isOfLimit(one.chan ?? ""));
 }
@@ -73,13 +73,13 @@ function servesLimit({ id }: State, { cases }: Select): boolean {
 export interface Reach {
   /** By ID, the nearest first. */
   readonly states: Map<string, { readonly state: State; readonly links: readonly LinkOut[] }>;
-  /** Somebody can act, or the search has not seen everything. */
+  /** One of the states can act, or the search has not seen everything. Then there is no deadlock. */
   isOpen: boolean;
-  /** The first timer. */
+  /** The time of the first timer of these states. */
   untilMs: number;
 }
 
-/** @param whole go on when it is clear that there is no circle */
+/** @param whole continue even when it is clear that there is no deadlock */
 export function* reachOf(reader: Reader, start: State, whole: boolean): Steps<Reach> {
   const reach: Reach = { states: new Map(), isOpen: false, untilMs: Infinity };
   const ids = new Set([start.id]);
@@ -125,7 +125,7 @@ function linksOf(ID: string, { Op, Limit, Chan = Limit?.ID, Partners }: WaitOut)
   );
 }
 
-/** The shortest circle through the state `id`. */
+/** The shortest cycle through the state `id`, as a finding. */
 export function deadlockOf(reader: Reader, { states, isOpen, untilMs }: Reach, id: string): FindingOut | undefined {
   if (isOpen) return undefined;
   const reachedBy = new Map<string, LinkOut | undefined>([[id, undefined]]);

@@ -22,7 +22,7 @@ export class Holders {
     this.#queues = queues;
   }
 
-  /** Undefined unless only these states can let the take pass. */
+  /** The holders that the take waits for. Undefined unless only these states can let the take pass. */
   of(reader: Reader, { Limit, Partners }: WaitOut): readonly StateId[] | undefined {
     if (Limit === undefined || Limit.Count === 0 || (Limit.Period ?? Limit.RestsUntil) !== undefined) return undefined;
     const queue = listKey("queue", poolId({ limit: Limit.ID, ...(Limit.Key !== undefined && { key: Limit.Key }) }));

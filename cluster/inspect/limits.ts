@@ -1,5 +1,6 @@
 /**
- * Who holds a limit. For the wait-for graph, a run at a gate waits for these runs: gates and permits are only the means.
+ * Finds the holders of a gate, with which workers of 0.2.0 and 0.3.0 enforce a limit. For the wait-for graph, a run at
+ * a gate waits for these runs: gates and permits are only the means.
  */
 import { gateChannel, readGateId } from "../../protocol/frozen/limits.js";
 import { isGate } from "../../protocol/limits.js";

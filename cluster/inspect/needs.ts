@@ -1,6 +1,6 @@
 /**
- * Which runs must continue before a select of a run can fire. Unlike partners.ts it does not guess: it knows only the channels
- * and the places of the SDK.
+ * Finds which runs must continue before a select of a run can fire. Unlike partners.ts, this file does not guess: it
+ * knows only the channels and the places of the SDK.
  */
 import { cancelSelect, namespaceOf, resultOwner } from "../../protocol/frozen/names.js";
 import { inboxChannel, isReplyOf, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
@@ -26,9 +26,9 @@ export interface Need {
 
 export interface Wait {
   readonly select: string;
-  /** One for each case. Undefined if a timer or anybody outside can end the wait. */
+  /** One need for each case. Undefined if a timer or anybody outside can end the wait. */
   readonly needs: readonly Need[] | undefined;
-  /** It only waits for signals and requests. */
+  /** The select waits only for signals and requests. */
   readonly isListening: boolean;
 }
 
@@ -47,14 +47,14 @@ export function waitsWithNeeds(reader: Reader, holders: Holders, state: State): 
   });
 }
 
-interface Place {
+interface WaitingCase {
   readonly state: State;
   readonly select: Select;
   readonly at: number;
   readonly one: Case;
 }
 
-function needOf(reader: Reader, holders: Holders, { state, select, at, one }: Place): Need | undefined {
+function needOf(reader: Reader, holders: Holders, { state, select, at, one }: WaitingCase): Need | undefined {
   if (one.op === "take") {
     const runs = holders.of(reader, takeWaitOf(reader, select, at));
     return runs && { runs, text: "a place that is held by", isOfAnyBranch: runs.includes(state.id) };
@@ -71,12 +71,12 @@ function needOf(reader: Reader, holders: Holders, { state, select, at, one }: Pl
   if (isReplyOf(owner, chan)) {
     const record = reader.chan(chan);
     const askedMs = record && reader.waiter(record, op, keys.waiter(select.seq, at))?.sinceMs;
-    return { runs: [owner], text: "the answer of", isOfAnyBranch: true, askedMs };
+    return { runs: [owner], text: "the reply of", isOfAnyBranch: true, askedMs };
   }
   if (!isMessage(state.id) || !isPromiseOf(state.id, chan)) return undefined;
   const partners = partnersOf(reader, state, { chan, side: op });
   const runs = partners.flatMap(({ ID, Because }) => (ID !== undefined && Because === "holder" ? ID : []));
-  return runs.length > 0 ? { runs, text: "the answer of", isOfAnyBranch: false } : undefined;
+  return runs.length > 0 ? { runs, text: "the reply of", isOfAnyBranch: false } : undefined;
 }
 
 /** The parts of the variables and of the state of a schedule that matter here: see sdk/library/schedules/scheduler.ts. */

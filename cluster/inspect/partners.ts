@@ -1,6 +1,6 @@
 /**
- * Finds who could serve a waiting case. The log does not know the code of a process, so each partner comes with its
- * evidence, and only the strongest kind of evidence counts.
+ * Finds who could serve a waiting case. The cluster does not know the code of a workflow, so each partner comes with
+ * its evidence, and only the strongest kind of evidence counts.
  */
 import { dataOf } from "../../select/states/data.js";
 import { entriesOf } from "../../select/states/journal.js";
@@ -13,7 +13,7 @@ import type { Reader } from "./reader.js";
 import { usersMax } from "./traffic.js";
 
 type CasePosition = Pick<Waiter, "chan" | "side">;
-type Evidence = (reader: Reader, state: State, place: CasePosition) => readonly PartnerOut[];
+type Evidence = (reader: Reader, state: State, position: CasePosition) => readonly PartnerOut[];
 
 /** Separators in the name of a channel at which an ID may begin or end. */
 const cutsMax = 8;
@@ -22,30 +22,30 @@ const entriesMax = 20;
 const opposite = { send: "recv", recv: "send" } as const;
 const decoder = new TextDecoder();
 
-export function partnersOf(reader: Reader, state: State, place: CasePosition): readonly PartnerOut[] {
-  for (const evidence of [byProcess, byEarlierUse, byHolder, byOwner, byName] satisfies Evidence[]) {
-    const partners = evidence(reader, state, place);
+export function partnersOf(reader: Reader, state: State, position: CasePosition): readonly PartnerOut[] {
+  for (const evidence of [byRun, byEarlierUse, byHolder, byOwner, byName] satisfies Evidence[]) {
+    const partners = evidence(reader, state, position);
     if (partners.length > 0) return partners;
   }
-  return usualPartners(reader, place);
+  return usualPartners(reader, position);
 }
 
 /** Whether this is a case that the SDK keeps open without needing a value. */
 export function isRoutine(reader: Reader, { id }: State, { chan, side }: CasePosition): boolean {
   if (side === "send") return false;
   if (isEndChannel(chan)) return true;
-  return chan === cancelChannel(id) || isHeartbeatOf(id, chan) || (chan === inboxChannel(id) && isProcess(reader, id));
+  return chan === cancelChannel(id) || isHeartbeatOf(id, chan) || (chan === inboxChannel(id) && isRun(reader, id));
 }
 
-function isProcess(reader: Reader, id: string): boolean {
+function isRun(reader: Reader, id: string): boolean {
   return chanIn(reader, cancelChannel(id)) !== undefined;
 }
 
-/** A process closes its result, and receives from its inbox. */
-function byProcess(reader: Reader, _: State, { chan, side }: CasePosition): PartnerOut[] {
+/** A run closes its result channel, and receives from its inbox. */
+function byRun(reader: Reader, _: State, { chan, side }: CasePosition): PartnerOut[] {
   const id = ownerOf(chan);
   if (id === undefined || chan !== (side === "recv" ? resultChannel(id) : inboxChannel(id))) return [];
-  return isProcess(reader, id) ? existing(reader, [id], "process") : [];
+  return isRun(reader, id) ? existing(reader, [id], "process") : [];
 }
 
 function byEarlierUse(reader: Reader, state: State, { chan, side }: CasePosition): PartnerOut[] {
@@ -84,7 +84,7 @@ function userOut(reader: Reader, { state, atMs, count }: User, Because: PartnerO
   return { ...reader.party(state), Because, At: Math.floor(atMs), ...(count !== undefined && { Count: count }) };
 }
 
-/** A process passes the name of a promise or of a private channel on: to a child, or in a value that it sends. */
+/** A run passes the name of a promise or of a private channel on: to a child, or in a value that it sends. */
 function byHolder(reader: Reader, state: State, { chan }: CasePosition): PartnerOut[] {
   if (!isPrivateTo(state.id, chan)) return [];
   const told = reader

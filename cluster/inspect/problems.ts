@@ -1,6 +1,8 @@
 /**
- * Findings about runs. runs/views/problem.ts says why a run does not go on; this file gives it the records in the form that it takes.
+ * Findings about runs. runs/views/problem.ts says why a run does not continue, and this file converts the records for
+ * it.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
@@ -21,11 +23,14 @@ export const membersMax = 10;
 
 const decoder = new TextDecoder();
 
-/** Undefined also for a state that is no run. @param workers absent: a missing worker or version is not looked for */
+/**
+ * The problem of a run. Undefined if it has none, or if the state is not a run.
+ * @param workers if they are absent, a missing worker or version is not looked for
+ */
 export function problemIn(reader: Reader, state: State, workers?: readonly WorkerOut[]): RunProblemOut | undefined {
   const { id, status, version, createdAtMs, paused, lastError, lastDetails, callback } = state;
   if (!id.includes("/")) return undefined;
-  const out: StateOut = {
+  const out: StateOut = present({
     ID: id,
     Status: status,
     Version: version,
@@ -33,12 +38,12 @@ export function problemIn(reader: Reader, state: State, workers?: readonly Worke
     Results: [],
     CreatedAt: createdAtMs,
     UpdatedAt: sinceOf(reader, state),
-    ...(state.labels?.includes(`${markLabel}=owed`) && { Labels: { [markLabel]: "owed" } }),
-    ...(paused && { PausedReason: paused.reason }),
-    ...(lastError !== undefined && { LastError: lastError }),
-    ...(lastDetails && { LastDetails: JSON.parse(decoder.decode(lastDetails)) as Json }),
-    ...(callback && { Callback: { Type: 1, URI: callback.uri } }),
-  };
+    Labels: state.labels?.includes(`${markLabel}=owed`) ? { [markLabel]: "owed" } : undefined,
+    PausedReason: paused?.reason,
+    LastError: lastError,
+    LastDetails: lastDetails && (JSON.parse(decoder.decode(lastDetails)) as Json),
+    Callback: callback && { Type: 1 as const, URI: callback.uri },
+  });
   // The reason of a pause is enough to tell that a person has asked for it.
   const data = paused && !problemOf({ state: out, run: undefined }) ? undefined : dataOf(reader, state);
   if (data === undefined) return undefined;
@@ -54,7 +59,7 @@ export function findingOf({ Code, Since, Message }: RunProblemOut, id: string): 
   return { Kind: Code, Since: Math.floor(Since), Members: [id], Error: Message, Problem: Code };
 }
 
-/** A step of the run has failed for long, and will be tried again. */
+/** The finding for a run with a step that has failed for long, and will be tried again. */
 export function retryingOf(
   reader: Reader,
   state: State,
@@ -65,18 +70,18 @@ export function retryingOf(
   return isLong ? findingOf(problem, state.id) : undefined;
 }
 
-/** The run has ended, and one of its compensations has failed. */
+/** The finding for a run that has ended, and one of whose compensations has failed. */
 export function owingOf(reader: Reader, state: State): FindingOut | undefined {
   const problem = isEnded(state.status) ? problemIn(reader, state) : undefined;
   return problem && findingOf(problem, state.id);
 }
 
-/** Whether it may be a run that waits for the next attempt of a step, judged without its data. */
+/** Whether the state may be a run that waits for the next attempt of a step, judged without its data. */
 export function awaitsRetry({ selects }: State): boolean {
   return selects.some(({ id }) => readRetrySelect(id) !== undefined);
 }
 
-/** Runs of one type that lack the same worker or version, or were given back for the same reason, are one finding. */
+/** Runs of one type that lack the same worker or version, or were released for the same reason, are one finding. */
 export function* lacksOf(reader: Reader, states: Iterable<State>, workers: readonly WorkerOut[]): Steps<FindingOut[]> {
   const findings = new Map<string, FindingOut>();
   for (const state of states) {
@@ -85,7 +90,7 @@ export function* lacksOf(reader: Reader, states: Iterable<State>, workers: reado
       (state.callback && !state.lastDetails) || reader.givesUp() ? undefined : problemIn(reader, state, workers);
     const found = problem && problem.Code !== "retrying" ? findingOf(problem, state.id) : undefined;
     if (problem === undefined || found === undefined) continue;
-    // The reason of a worker may name its run.
+    // The reason of a worker may name its run, so the ID is removed before the messages are compared.
     const key = problem.Message.replaceAll(splitId(state.id).id, "");
     const { Since, Members } = findings.get(key) ?? { Since: found.Since, Members: [] };
     const both = { Since: Math.min(Since, found.Since), Members: [...Members, state.id].slice(0, membersMax) };

@@ -1,5 +1,6 @@
 /**
- * The records as one inspection reads them: it counts the work, and hides the names that the token may not read.
+ * The records as one inspection reads them. The reader counts the work, and hides the names that the token may not
+ * read.
  *
  * The node applies entries between the steps of an inspection, so any record may be gone in the next step.
  */
@@ -12,7 +13,7 @@ import type { View } from "../../select/view.js";
 import type { PartyOut, WaitOut } from "../../protocol/inspection.js";
 import { groupOf, type Side, type Traffic } from "./traffic.js";
 
-/** Work is counted in reads of a small record: for one step, for a page, and for a request. */
+/** The most work for one step, for a page, and for a request. The unit is the read of a small record. */
 const stepWork = 200;
 const pageWork = 10_000;
 const workMax = 40_000;
@@ -33,7 +34,7 @@ export class Reader {
   readonly traffic: Traffic;
   /** The waits of the states that this inspection has met. */
   readonly waits = new Map<State, readonly WaitOut[]>();
-  /** The same for the gates of limits, by ID. */
+  /** The holders of the gates that this inspection has met, by the ID of the gate. */
   readonly holders = new Map<string, Holders>();
   /** False once something was left out. */
   isComplete = true;

@@ -1,4 +1,4 @@
-/** A map whose key is the sender of a pulse, and that also finds all senders with one name of a worker. */
+/** A map whose key is the sender of a worker heartbeat, and that also finds all senders with one name of a worker. */
 import { senderOf, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 
 export class BySender<T extends { readonly heartbeat: WorkerHeartbeat }> {
@@ -9,7 +9,7 @@ export class BySender<T extends { readonly heartbeat: WorkerHeartbeat }> {
     return this.#size;
   }
 
-  /** One for each set of prefixes. */
+  /** The senders with this name: one for each set of prefixes. */
   named(worker: string): readonly T[] {
     return this.#byWorker.get(worker) ?? [];
   }

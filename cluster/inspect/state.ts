@@ -1,6 +1,7 @@
 /**
- * Answers about one state: why it does not go on, and what has happened to it.
+ * Inspects one state: why it does not continue, and what has happened to it.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { dataOf } from "../../select/states/data.js";
 import type { Change } from "../../select/states/history.js";
 import { keys } from "../../select/keys.js";
@@ -17,7 +18,7 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   const lastError = errorOf(reader, state);
   const Since = sinceOf(reader, state);
   const waits = yield* waitsOf(reader, state);
-  // The place at a limit comes before the graph, which may use up the work.
+  // The position at a gate is found before the graph, because the graph may use up the allowed work.
   const placed: WaitOut[] = [];
   for (const wait of waits) placed.push(gateAt(wait.Chan) ? yield* withPlace(reader, state, wait, placesMax) : wait);
   const reach = yield* reachOf(reader, state, true);
@@ -29,30 +30,30 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   }
   const Waits: WaitOut[] = [];
   for (const wait of placed) Waits.push(gateAt(wait.Chan) ? wait : yield* withPlace(reader, state, wait, Infinity));
-  return {
+  return present({
     ID: id,
     Status: status,
     Since,
     Attempt: state.attempt,
-    ...(lock?.worker !== undefined && { Worker: lock.worker }),
-    ...(lock && { LeaseUntil: lock.untilMs }),
-    ...(delayed && { DelayedUntil: delayed.untilMs }),
-    ...(callback && { Callback: callback.uri }),
-    ...(paused && { PausedReason: paused.reason }),
-    ...(lastError !== undefined && { LastError: lastError }),
+    Worker: lock?.worker,
+    LeaseUntil: lock?.untilMs,
+    DelayedUntil: delayed?.untilMs,
+    Callback: callback?.uri,
+    PausedReason: paused?.reason,
+    LastError: lastError,
     Waits,
     Links: [...reach.states.values()].flatMap(({ links }) => links),
-    ...(deadlock && { Circle: deadlock }),
+    Circle: deadlock,
     KnownSince: Math.floor(reader.traffic.chans.sinceMs),
     Complete: reader.isComplete,
-  };
+  });
 }
 
 /** Larger data is not searched for an error, and longer messages are cut. */
 const dataBytesMax = 64 * 1024;
 const messageMax = 1024;
 
-/** A process of the SDK that has failed has the error in its data. */
+/** The error of a state. A failed run has it in its data. */
 export function errorOf(reader: Reader, state: State): string | undefined {
   const data = state.status === "failed" ? dataOf(reader, state) : undefined;
   reader.spend(data?.length);
@@ -68,7 +69,7 @@ export function sinceOf(reader: Reader, state: State): number {
   return Math.floor(reader.changes(state).find(([kind]) => kind === cause)?.[1] ?? updatedAtMs);
 }
 
-/** Walks towards both ends of the queue, until it reaches one. */
+/** Adds the position of a wait in its queue. The search walks towards both ends of the queue, until it reaches one. */
 function* withPlace(reader: Reader, { selects }: State, wait: WaitOut, walkedMax: number): Steps<WaitOut> {
   if (wait.Of === undefined || wait.Op === "take") return wait;
   if (wait.Of === 1) return { ...wait, Place: 1 };
@@ -77,7 +78,8 @@ function* withPlace(reader: Reader, { selects }: State, wait: WaitOut, walkedMax
   for (let behind = ahead, walked = 0; ahead && behind && walked <= walkedMax && !reader.givesUp(); walked++) {
     if (ahead.prev === undefined) return { ...wait, Place: walked + 1 };
     if (behind.next === undefined) return { ...wait, Place: Math.max(1, wait.Of - walked) };
-    [ahead, behind] = [reader.get<Waiter>(ahead.prev), reader.get<Waiter>(behind.next)];
+    ahead = reader.get<Waiter>(ahead.prev);
+    behind = reader.get<Waiter>(behind.next);
     if (reader.endsStep()) yield;
   }
   reader.isComplete = false;
@@ -97,7 +99,7 @@ export function* historyOf(reader: Reader, state: State, { cursor, limit }: Pagi
   return { ID: state.id, Changes, Total, Cursor: from + limit < changes.length ? `${Total - from - limit}` : null };
 }
 
-/** What the text of a change is, if not the ID of a select. */
+/** The field in which the response shows the string of a change. Default: `Select`. */
 const texts: Partial<Record<ChangeKind, keyof ChangeOut>> = { handed_out: "Worker", error: "Reason", paused: "Reason" };
 
 function changeOut(reader: Reader, [Kind, atMs, Index, text, other, chan]: Change): ChangeOut {
@@ -106,7 +108,9 @@ function changeOut(reader: Reader, [Kind, atMs, Index, text, other, chan]: Chang
     At: Math.floor(atMs),
     Index,
     ...(text != null && { [texts[Kind] ?? "Select"]: text }),
-    ...(chan != null && reader.sees(chan) && { Chan: chan }),
-    ...(other != null && { Other: reader.party(other) }),
+    ...present({
+      Chan: chan != null && reader.sees(chan) ? chan : undefined,
+      Other: other == null ? undefined : reader.party(other),
+    }),
   };
 }

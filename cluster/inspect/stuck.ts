@@ -19,27 +19,27 @@ import type { Reader } from "./reader.js";
 /** Runs that a message names, and characters of the reason of a pause. */
 const namedMax = 6;
 const reasonLengthMax = 300;
-/** The code may answer a request after another wait, so only a long silence is a problem. */
-const unansweredMs = 10 * 60_000;
+/** The code may reply to a request after another wait, so only a long silence is a problem. */
+const noReplyMsMax = 10 * 60_000;
 
-/** A run that may be blocked. With a `cause` it is, and has no waits. */
+/** A run that may be blocked. With a `cause` it is certainly blocked, and has no waits. */
 interface Suspect {
   readonly sinceMs: number;
   readonly waits: readonly Wait[];
-  /** It follows the word "which". */
+  /** Why the run is blocked. In the message, this follows the word "which". */
   readonly cause?: string;
 }
 
 export interface Search {
   readonly nowMs: number;
   readonly holders: Holders;
-  /** So many runs are read. The others count as not blocked. */
+  /** The search reads at most this many runs. The others count as not blocked. */
   readonly runsMax: number;
 }
 
 const decoder = new TextDecoder();
 
-/** Undefined also for a state that is no run. */
+/** The problem `stuck` of a run. Undefined if the run is not stuck, or if the state is not a run. */
 export function* stuckOf(reader: Reader, state: State, search: Search): Steps<RunProblemOut | undefined> {
   const { nowMs, holders } = search;
   if (state.status !== "waiting" || !state.selects.some(({ id }) => id === cancelSelect)) return undefined;
@@ -53,8 +53,8 @@ export function* stuckOf(reader: Reader, state: State, search: Search): Steps<Ru
   if (wait) return problemAt(wait, blocked.trace(state.id, wait));
   for (const one of waits) {
     const { runs: [run = ""] = [], askedMs = nowMs } = one.needs?.[0] ?? {};
-    if (nowMs - askedMs < unansweredMs || reader.state(run)?.status !== "waiting") continue;
-    const text = `the answer of ${run}, which has taken the request and waits for something else`;
+    if (nowMs - askedMs < noReplyMsMax || reader.state(run)?.status !== "waiting") continue;
+    const text = `the reply of ${run}, which has taken the request and waits for something else`;
     return problemAt(one, { text, sinceMs: askedMs });
   }
   return undefined;
@@ -139,7 +139,7 @@ class Blocked {
     return waits.length > 0 && waits.every((wait) => this.hasWait(wait));
   }
 
-  /** Follows a blocked wait of the run `start` to its cause, or around its circle. */
+  /** Follows a blocked wait of the run `start` to its cause, or around its deadlock. */
   trace(start: string, first: Wait): Trace {
     const passed = new Set([start]);
     const hops: string[] = [];
@@ -150,7 +150,7 @@ class Blocked {
       hops.push(`${text} ${id}`);
       sinceMs = Math.max(sinceMs, suspect?.sinceMs ?? 0);
       if (suspect?.cause !== undefined) return { text: `${chainOf(hops)}, which ${suspect.cause}`, sinceMs };
-      if (passed.has(id)) return { text: `${chainOf(hops)}. No timer ends this circle`, sinceMs };
+      if (passed.has(id)) return { text: `${chainOf(hops)}. No timer ends this deadlock`, sinceMs };
       passed.add(id);
       wait = suspect?.waits.find((one) => this.hasWait(one));
     }

@@ -1,6 +1,7 @@
 /**
- * What a take waits for: the limit in whose queue it stands, its place there, and the holders of that limit.
+ * What a take waits for: the limit in whose queue it stands, its position there, and the holders of that limit.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
 import { keys } from "../../select/keys.js";
 import { listKey, positionOf } from "../../select/limits/lists.js";
@@ -22,21 +23,21 @@ export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut 
   if (pool === undefined) return wait;
   const { limit } = reader.state(need.limit) ?? {};
   const { count, periodMs } = boundOf({ id: poolId(need), limit, fallback: pool.fallback });
-  const Limit: LimitUseOut = {
+  const Limit: LimitUseOut = present({
     ID: need.limit,
-    ...(need.key !== undefined && { Key: need.key }),
+    Key: need.key,
     Count: count,
-    ...(periodMs !== undefined && { Period: periodMs / 1000 }),
+    Period: periodMs === undefined ? undefined : periodMs / 1000,
     InUse: pool.used,
-    ...(pool.restsUntilMs > 0 && { RestsUntil: Math.ceil(pool.restsUntilMs) }),
-  };
+    RestsUntil: pool.restsUntilMs > 0 ? Math.ceil(pool.restsUntilMs) : undefined,
+  });
   return { ...wait, Of: pool.waiting, Limit, Partners: existing(reader, [...new Set(pool.holders)], "holder") };
 }
 
 /** Whether only the end of one of its partners lets this take pass. */
 export function waitsOnlyForHolders(reader: Reader, { Limit, Partners }: WaitOut): boolean {
   if (Limit === undefined || Limit.Period !== undefined || Limit.RestsUntil !== undefined) return false;
-  // With nothing in use, it waits for the turn of a run that no worker has seen.
+  // If nothing is in use, the take waits for the turn of a run that no worker has seen.
   if (Limit.InUse === 0) return false;
   const places = Partners.flatMap(({ ID = "" }) => reader.state(ID)?.places ?? []);
   const held = places.filter(({ limit, key }) => limit === Limit.ID && key === Limit.Key);

@@ -1,7 +1,8 @@
 /**
  * What one node remembers about the use of channels: who sent and received, the last hand-overs, counts per minute.
  *
- * It is in memory and bounded, because a channel without a buffer must leave no record. The engine never reads it.
+ * This knowledge is only in memory and bounded, because a channel without a buffer must leave no record. The engine
+ * never reads it.
  */
 import type { Effect } from "../../select/outcome.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
@@ -17,7 +18,7 @@ const minuteMs = 60_000;
 
 /** One side of a channel. */
 export interface Side {
-  /** The latest last. */
+  /** The last users of this side, the latest at the end. */
   users: { readonly state: string; readonly atMs: number; readonly count: number }[];
   count: number;
   waitedMs: number;
@@ -30,7 +31,7 @@ interface Use {
   handOvers: { readonly moved: Moved; readonly atMs: number }[];
   minutes: { readonly atMs: number; send: number; recv: number }[];
   group: string | undefined;
-  /** No use since then is missing. */
+  /** The node knows every use since this time. */
   readonly sinceMs: number;
 }
 
@@ -43,9 +44,9 @@ export function groupOf(name: string, of: "state" | "chan" = "chan"): string {
 const keyIn = { state: /^([^/]*\/)[^/\d]+(?=\/|$)/, chan: /^([^/]*\/)[^/\d]+(?=\/)/ };
 const numbered = /(?<![a-z])[a-z]*\d[\da-z]*(?:[-.@][a-z]*\d[\da-z]*)*/gi;
 
-/** Two generations: when the young one is full, the old one is dropped. */
+/** The uses by name, in two generations. When the young one is full, the old one is dropped. */
 class Table {
-  /** A name that is not here has had no use since then. */
+  /** A name that is not in the table has had no use since this time. */
   sinceMs: number;
   #young = new Map<string, Use>();
   #youngSinceMs: number;
@@ -72,8 +73,10 @@ class Table {
       sinceMs,
     };
     if (this.#young.size >= namesMax) {
-      [this.#old, this.#young] = [this.#young, new Map<string, Use>()];
-      [this.sinceMs, this.#youngSinceMs] = [this.#youngSinceMs, nowMs];
+      this.#old = this.#young;
+      this.sinceMs = this.#youngSinceMs;
+      this.#young = new Map();
+      this.#youngSinceMs = nowMs;
     }
     this.#young.set(name, use);
     return use;
@@ -82,7 +85,7 @@ class Table {
 
 export class Traffic {
   readonly chans: Table;
-  /** By {@link groupOf}; only the two sides. */
+  /** The uses of similar channels, by {@link groupOf}. Only their two sides are counted. */
   readonly groups: Table;
 
   constructor(sinceMs: number) {

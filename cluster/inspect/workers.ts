@@ -1,7 +1,7 @@
 /**
- * What one node remembers about workers: their polls and leases from the applied log, and their pulses.
+ * What one node remembers about workers: their polls and leases from the applied log, and their worker heartbeats.
  *
- * It is in memory and bounded, like the traffic of channels. The engine never reads it.
+ * This knowledge is only in memory and bounded, like the traffic of channels. The engine never reads it.
  */
 import { covers, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { WorkerOut } from "../../protocol/runs.js";
@@ -15,10 +15,10 @@ export const rememberedMs = 5 * 60_000;
 /** A worker that gives no sign of life for so long seems to be gone. */
 export const quietMsMax = 5000;
 const sweepMs = 10_000;
-/** About the memory of all polls. The oldest are dropped first. */
+/** The approximate memory that all polls may take. The oldest are dropped first. */
 export const pollsBytesMax = 16 * 1024 * 1024;
 const bytesPerPoll = 200;
-/** Parked polls, leases and pulses that are followed, of each. */
+/** The node follows at most this many parked polls, and as many leases and worker heartbeats. */
 const followedMax = 100_000;
 /** Before cluster version 2, commands do not name their worker. */
 const unnamed = "unnamed";
@@ -29,7 +29,7 @@ interface Poll {
   readonly prefix: string;
   readonly serves: readonly string[] | undefined;
   polledMs: number;
-  /** When the last one began or ended. */
+  /** When the last of these polls began or ended. */
   seenMs: number;
 }
 
@@ -45,27 +45,27 @@ interface Heard {
 }
 
 /** The workers of one name, as they are at the time of a question. */
-interface Seen {
+interface NamedWorker {
   readonly polls: Poll[];
   readonly leases: StateId[];
 }
 
-/** Both take the prefix of a poll, or the ID of a state. */
+/** Decides what a response shows. Both functions take the prefix of a poll, or the ID of a state. */
 export interface Sight {
-  /** The token may read it. Other leases may be those of another team's worker with the same name. */
+  /** Whether the token may read the name. Other leases may be those of another team's worker with the same name. */
   readonly sees: (name: string) => boolean;
   readonly isAsked: (name: string) => boolean;
 }
 
 export class Workers {
-  /** No poll since then is missing. */
+  /** The node knows every poll since this time. */
   sinceMs: number;
-  /** When a limit last made it forget something. */
+  /** When the node last had to forget something because of a maximum. */
   #cutMs = -Infinity;
   #sweptMs = -Infinity;
   #bytes = 0;
   readonly #parkedMsMax: number;
-  /** The latest last. */
+  /** The polls, the latest at the end. */
   readonly #polls = new Map<string, Poll>();
   readonly #parked = new Map<string, Parked>();
   readonly #holders = new Map<StateId, string>();
@@ -109,14 +109,17 @@ export class Workers {
     this.#sweep(nowMs);
   }
 
-  /** A poll that was parked before this node started. No record says what it serves. */
+  /** Adds a poll that was parked before this node started. No record says what that poll serves. */
   addParked({ kind, match: prefix, worker, holders: [ref] }: Demand, nowMs: number): void {
     if (kind !== "poll" || ref === undefined || this.#parked.has(keyOf(ref))) return;
     if (nowMs - this.sinceMs > this.#parkedMsMax) return;
     this.#park(ref, this.#poll({ prefix, worker: worker ?? unnamed }, this.sinceMs), this.sinceMs);
   }
 
-  /** A lease from before this node started. Its holder may be too busy to poll, and has polled for that type earlier. */
+  /**
+   * Adds a lease from before this node started. Its holder may be too busy to poll, but must have polled for that type
+   * earlier.
+   */
   addRunning({ id, lock, updatedAtMs }: State, nowMs: number): void {
     const worker = lock?.worker;
     const prefix = typePrefixOf(id);
@@ -129,7 +132,7 @@ export class Workers {
   list(nowMs: number, { sees, isAsked }: Sight): WorkerOut[] {
     this.#sweep(nowMs);
     const isShown = (name: string) => sees(name) && isAsked(name);
-    const seen = new Map<string, Seen>();
+    const seen = new Map<string, NamedWorker>();
     for (const poll of this.#polls.values()) {
       if (!isShown(poll.prefix)) continue;
       if (seen.get(poll.worker)?.polls.push(poll) === undefined) seen.set(poll.worker, { polls: [poll], leases: [] });
@@ -150,8 +153,9 @@ export class Workers {
   }
 
   /**
-   * Pulses decide, if the worker sends them: a frozen one keeps its poll. A worker whose slots are busy does not poll. Otherwise each
-   * poll counts by itself, because workers without a name share that of their address.
+   * Whether the worker of this poll is active. Worker heartbeats decide if the worker sends them, because a frozen
+   * worker keeps its poll. Otherwise a worker with a lease is active, because it does not poll while its slots are
+   * busy. For the rest, each poll counts by itself, because workers without a name share that of their address.
    */
   #isActive(poll: Poll, now: { waiting: Set<Poll>; busy: Set<string>; nowMs: number }): boolean {
     const isRecent = (ms: number) => now.nowMs - ms <= quietMsMax;
@@ -164,7 +168,7 @@ export class Workers {
     return this.#heard.named(worker).filter(({ heartbeat: workerHeartbeat }) => covers(workerHeartbeat, name));
   }
 
-  /** The workers without pulses that hold a lease, or have just held one. */
+  /** The workers without worker heartbeats that hold a lease, or have just held one. */
   #busy(nowMs: number, sees: Sight["sees"]): Set<string> {
     const busy = new Set<string>();
     const add = (worker: string, id: StateId) => {
@@ -183,7 +187,7 @@ export class Workers {
     this.#polls.set(key, poll);
     poll.polledMs = Math.max(poll.polledMs, nowMs);
     poll.seenMs = Math.max(poll.seenMs, nowMs);
-    // It is alive, so its pulses have failed or do not reach this node.
+    // The worker is alive, so its heartbeats have failed or do not reach this node.
     for (const heard of this.#heardFor(worker, prefix)) if (nowMs - heard.atMs > quietMsMax) this.#heard.delete(heard);
     if (this.#bytes > pollsBytesMax) this.#dropOldest(nowMs);
     return poll;

@@ -154,7 +154,10 @@ export class RecentEntries {
     this.#bytes = 0;
   }
 
-  /** An entry is a part of the encoder's buffer or of a frame, and would keep all of that in memory. */
+  /**
+   * Copies data that is a small part of the encoder's buffer or of a frame, because it would keep all of that in
+   * memory.
+   */
   #kept(data: Uint8Array): Uint8Array {
     if (2 * data.length >= data.buffer.byteLength) return data;
     const isSmall = data.length <= slabBytes / 8;

@@ -208,7 +208,8 @@ class Recovery {
       next: after[0],
       leftovers: this.#segments.filter(({ sequence }) => sequence < this.#floor.segment),
       index: this.#index,
-      // It may refer to entries of the write that was dropped. It is only a hint.
+      // The stored commit index may refer to entries of the write that was dropped. It is only a hint, so it can be
+      // lowered.
       hardState: { ...this.#hardState, commitIndex },
       floor: this.#floor,
       cursor: { ...next, batch: next.batch },

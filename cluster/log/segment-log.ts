@@ -135,8 +135,7 @@ export class SegmentLog implements LogStore {
 
   /**
    * `entries[0]` must be new or replace a different entry. After a crash, the log holds the whole batch or nothing of
-   * it. Only of a batch larger than a segment it may hold the beginning: first the hard state, then some of the
-   * entries.
+   * it. Only a batch that is larger than a segment may be cut: the log then has the hard state and some of the entries.
    */
   append({
     hardState,

@@ -1,5 +1,5 @@
 /**
- * Whether this node has applied what the cluster committed, up to a moment ago: `/readyz`.
+ * Decides whether this node has applied what the cluster committed, up to a moment ago. `/readyz` reports that.
  *
  * A follower that is far behind does not know how far: its own commit index grows only with the entries that it gets. So the commit index
  * in the leader's status counts. Once the follower has applied that, it counts as caught up until it loses the leader, needs a snapshot, or
@@ -24,9 +24,12 @@ const lagMaxMs = 1000;
 
 export class CatchUp {
   readonly #options: CatchUpOptions;
-  /** Since it has known a leader, or since the last snapshot. */
+  /** Whether this node has caught up since it has known a leader, or since the last snapshot. */
   #caughtUp = false;
-  /** What was committed at that moment. The next one counts when this is applied. */
+  /**
+   * The commit index that this node must apply next, and when it learnt of it. A newer one counts when this one is
+   * applied.
+   */
   #awaited: { readonly index: Index; readonly sinceMs: number } | undefined;
 
   constructor(options: CatchUpOptions) {

@@ -1,8 +1,9 @@
 /**
  * Requests that add, move or remove a member, or transfer the leadership. Any node takes them; the leader carries them out.
  *
- * A request can be repeated: if its change was made already, it succeeds and changes nothing. So when an answer is lost, the request is
- * sent again, to the leader of that time, until its deadline. The leader joins repetitions of a change that is under way.
+ * A request can be repeated: if its change was made already, it succeeds and changes nothing. So when a response is
+ * lost, the request is sent again, to the leader of that time, until its deadline. The leader joins repetitions of a
+ * change that is under way.
  */
 import { SlctError } from "../../protocol/errors.js";
 import { has } from "../../protocol/frozen/features.js";
@@ -21,14 +22,14 @@ export interface MembershipOptions {
   readonly send: (to: NodeId, frame: Frame) => void;
   /** The newest cluster version that a connected member agrees to. */
   readonly versionOf: (id: NodeId) => number;
-  /** Raft has something to do. */
+  /** Called when Raft has something to do. */
   readonly wake: () => void;
 }
 
-/** Requests of this node at the same time. */
+/** The most requests of this node at the same time. */
 const requestsMax = 64;
 const retryMs = 50;
-/** Without an answer for so long, the request is sent again. */
+/** Without a response for this long, the request is sent again. */
 const askMs = 1000;
 /** How long a shutdown tries to hand over the leadership. */
 const handOverMs = 1000;
@@ -91,7 +92,7 @@ export class MemberChanges {
       if (response.code !== "again") throw new SlctError(response.code, response.message);
       await pause(time, retryMs);
     }
-    if (asked) throw new SlctError("timeout", "not answered in time; it may still be carried out");
+    if (asked) throw new SlctError("timeout", "no response came in time; it may still be carried out");
     throw new SlctError("no_leader", "no leader is reachable; nothing was done");
   }
 
@@ -113,11 +114,11 @@ export class MemberChanges {
   // -------------------------------------------------------------------------------------------------- what comes in
 
   onAsk(from: NodeId, number: number, request: MembershipRequest): void {
-    const responded = this.#options.raft.role === "leader" ? this.#lead(request) : Promise.resolve(again);
-    void responded.then((response) => this.#options.send(from, { kind: "told", number, answer: response }));
+    const decided = this.#options.raft.role === "leader" ? this.#lead(request) : Promise.resolve(again);
+    void decided.then((response) => this.#options.send(from, { kind: "told", number, answer: response }));
   }
 
-  /** The node that answers may no longer be a member. */
+  /** The node that responds may no longer be a member. */
   onTold(from: NodeId, number: number, response: MembershipResponse): void {
     const asked = this.#asked.get(number);
     if (asked?.of === from) asked.end(response);
@@ -195,10 +196,10 @@ export class MemberChanges {
     end({ ok: false, code: "not_ready", message: `${to} did not take over in time; ${leader} leads` });
   }
 
-  // ------------------------------------------------------------------------------------------------------- asking it
+  // ------------------------------------------------------------------------------------------------ asking the leader
 
   async #ask(leader: NodeId, request: MembershipRequest, waitMs: number): Promise<MembershipResponse> {
-    // It is 0 while the leader is not connected.
+    // The version is 0 while the leader is not connected.
     const version = this.#options.versionOf(leader);
     if (request.kind === "move" && version > 0 && !has(version, "moveMember")) {
       const message = `${leader}, which leads, runs an older release: upgrade it first`;

@@ -1,8 +1,8 @@
 /**
  * The members of the cluster as a record of the store: those of the last applied change.
  *
- * As a record it is part of the state hash and of snapshots. There is none before the first change: the first members are not in the log,
- * but in the identity file of each node that began the cluster (disk/identity.ts).
+ * As a record, the configuration is part of the state hash and of snapshots. There is none before the first change: the
+ * first members are not in the log, but in the identity file of each node that began the cluster (disk/identity.ts).
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
@@ -10,10 +10,10 @@ import type { View } from "../../select/view.js";
 import { decodeConfiguration } from "../../raft/configuration.js";
 import type { Configuration, NodeId, Address } from "../../raft/types.js";
 
-/** Not a key of the engine (select/keys.ts). */
+/** The engine does not use this key, so it is not in select/keys.ts. */
 export const configurationKey = "n";
 
-/** Undefined: no change has been applied yet. */
+/** Returns undefined if no change has been applied yet. */
 export function readConfiguration(view: Pick<View, "get">): Configuration | undefined {
   return view.get(configurationKey) as Configuration | undefined;
 }
@@ -34,14 +34,14 @@ export function applyConfiguration(
 }
 
 /**
- * Ends all waits of the removed `node`. It is applied with the entry that removes the node, and again with each later entry that the node
- * had proposed before: nothing else would end these waits.
+ * The command that ends all waits of the removed `node`. It is applied with the entry that removes the node, and again
+ * with each later entry that the node had proposed before, because nothing else would end these waits.
  */
 export function forgetting(node: NodeId): Command {
   return { kind: "forget", node, epoch: Number.MAX_SAFE_INTEGER };
 }
 
-/** With which a cluster begins: all vote. Empty on a node that joins. */
+/** The configuration with which a cluster begins, in which all members vote. It is empty on a node that joins. */
 export function firstConfiguration(members: readonly Address[]): Configuration {
   return { members: members.map(({ id, peer, api }) => ({ id, voter: true, peer, api })), removed: [] };
 }

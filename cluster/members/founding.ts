@@ -32,7 +32,7 @@ export class Founding {
     this.#startIndex = options.identity.restored?.index ?? 0;
   }
 
-  /** While it is true, this node must not begin an election. */
+  /** Whether this node must not begin an election yet. */
   waits(): boolean {
     const { identity, needsAll, log, isUp, hasConflict, logger } = this.#options;
     if (log.lastIndex() > this.#startIndex) return false;

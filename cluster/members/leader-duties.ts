@@ -28,15 +28,15 @@ export interface DutiesOptions {
   readonly protection?: Protection | undefined;
   /** The newest cluster version that this node agrees to. */
   readonly newestVersion: number;
-  /** The same of another member; 0: it is not connected. */
+  /** The newest cluster version that another member agrees to. It is 0 if that member is not connected. */
   readonly versionOf: (member: NodeId) => number;
-  /** The waits of a follower end after so much silence. */
+  /** The waits of a follower end after it has been silent for this long. */
   readonly forgetAfterMs: number;
-  /** A learner that is behind by less may vote. */
+  /** A learner that is behind by less than this may vote. */
   readonly promoteAfterMs: number;
   /** Whether a learner knows what a voter has to know besides the log. */
   readonly isPrepared: (learner: NodeId) => boolean;
-  /** Whether a member answers and its disk is not nearly full. */
+  /** Whether a member responds and its disk is not nearly full. */
   readonly hasRoom: (id: NodeId) => boolean;
   readonly logger: Pick<Logger, "info">;
   readonly submit: (command: Command) => Promise<Committed>;
@@ -44,9 +44,9 @@ export interface DutiesOptions {
   readonly environment?: Environment;
 }
 
-/** After a duty could not be done. */
+/** The pause before a duty that has failed is tried again. */
 const retryMs = 1000;
-/** How often it looks at the followers. */
+/** How often the leader looks at its followers. */
 const lookMs = 100;
 /** No command is taken while the leadership is handed over. If that fails, it is tried again after this time. */
 const giveWayMs = 10_000;
@@ -54,7 +54,7 @@ const giveWayMs = 10_000;
 export class LeaderDuties {
   readonly #options: DutiesOptions;
   readonly #environment: Environment;
-  /** Term in which this node took up its duties; 0: it has none. */
+  /** The term in which this node took up its duties, or 0 if it has none. */
   #term: Term = 0;
   /** Monotonic time of the next look at the settings; `Infinity`: a change of them is under way. */
   #configureAtMs = 0;
@@ -143,7 +143,7 @@ export class LeaderDuties {
     return false;
   }
 
-  /** Completes the rise to cluster version 3. */
+  /** Completes the rise to cluster version 3, by converting all gates. */
   async #convert(term: Term): Promise<void> {
     const { store, submit, logger } = this.#options;
     for await (const command of conversionOf(store)) {
@@ -189,7 +189,10 @@ export class LeaderDuties {
         logger.info({ learner: id }, "a learner has caught up and becomes a voter");
   }
 
-  /** A write waits for the disk of the leader, but not for that of each follower. */
+  /**
+   * Hands over the leadership if this node's disk is nearly full. A write needs the disk of the leader, but not that of
+   * each follower.
+   */
   #giveWay({ id: self, configuration, progress, commitIndex, transferTo }: RaftStatus, nowMs: number): void {
     const { raft, hasRoom, logger } = this.#options;
     if (hasRoom(self) || transferTo !== null || nowMs < this.#giveWayAtMs) return;

@@ -14,7 +14,7 @@ export interface LeadershipOptions {
   readonly graceMs: number;
   readonly logger: Pick<Logger, "info">;
   readonly onLeader: () => void;
-  /** From one message of the leader to the next, seconds. */
+  /** Reports the time from one message of the leader to the next. */
   readonly observeSilence: (seconds: number) => void;
 }
 
@@ -22,9 +22,9 @@ export class LeadershipWatch {
   readonly #options: LeadershipOptions;
   #leader: NodeId | null = null;
   #term: Term = 0;
-  /** Monotonic; undefined while a leader is known. */
+  /** Since when no leader is known, by the monotonic clock. Undefined while a leader is known. */
   #leaderlessSinceMs: number | undefined;
-  /** Monotonic; undefined until the leader of this term was heard. */
+  /** When the leader was heard last, by the monotonic clock. Undefined until the leader of this term was heard. */
   #heardMs: number | undefined;
 
   constructor(options: LeadershipOptions) {

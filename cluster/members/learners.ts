@@ -1,8 +1,10 @@
 /**
- * Which learners are close enough to the leader to vote. One that is not would hold back every write that needs its vote.
+ * Decides which learners are close enough to the leader to vote. A voter that is far behind would hold back every write
+ * that needs its vote.
  *
- * A number of entries does not tell: a thousand can be a moment or a minute of writes. So a learner is close if it has everything that was
- * committed one election timeout ago, and was there for that time (dissertation 4.2.1).
+ * A number of entries does not tell that, because a thousand can be a moment or a minute of writes. So a learner is
+ * close if it has everything that was committed one election timeout ago, and was there for that time (dissertation
+ * 4.2.1).
  */
 import type { Index, NodeId, RaftStatus } from "../../raft/types.js";
 

@@ -1,8 +1,8 @@
 /**
- * The door of this room: who is in the cluster, who leads it, and how each member is.
+ * The entry point of this folder: who is in the cluster, who leads it, and how healthy each member is.
  *
- * Links and duties follow the configuration in force: the last one in the log, committed or not, which may be taken back. That an id
- * was removed is final, so it is believed only when the entry is applied.
+ * Links and duties follow the configuration in force: the last one in the log, which may still be uncommitted and be
+ * replaced. The removal of an ID is final, so a node believes it only when the entry is applied.
  */
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
@@ -54,11 +54,13 @@ export interface MembersOptions {
 
 /** Election timeouts of silence after which the requests that a node left waiting are dropped. */
 const forgetAfterTimeouts = 4;
-/** A node that is no member here takes part in consensus and answers; nothing else that it says counts. */
+/**
+ * A node that is not a member here takes part in consensus, and may send these frames. Its other frames are ignored.
+ */
 const guestKinds: ReadonlySet<Frame["kind"]> = new Set(["snapshot", "told"]);
 
 export class Members {
-  /** This node: where others reach it. */
+  /** The addresses at which others reach this node. */
   readonly self: Address;
   readonly changes: MemberChanges;
   readonly leadership: LeadershipWatch;
@@ -69,7 +71,7 @@ export class Members {
   readonly #otherData: OtherData;
   readonly #options: MembersOptions;
   #applied: Configuration;
-  /** What the links were last told; undefined: they have to be told again. */
+  /** What the links were last told. Undefined if they have to be told again. */
   #followed: readonly [inForce: Configuration, applied: Configuration, version: number] | undefined;
   #isRemoved = false;
   #isSeedKept = false;
@@ -154,7 +156,7 @@ export class Members {
     return markOf(this.#options.identity, this.#options.store);
   }
 
-  /** In force. */
+  /** The members of the configuration in force. */
   get all(): readonly Member[] {
     return this.#options.raft.configuration.members;
   }
@@ -204,7 +206,10 @@ export class Members {
     if (!this.#isSeedKept) this.#keepSeed();
   }
 
-  /** Without its seed, a node that has crashed would pass for a new member of another cluster with the same founders. */
+  /**
+   * Stores the seed in the identity file. Without it, a node that has crashed would pass for a new member of another
+   * cluster with the same founders.
+   */
   #keepSeed(): void {
     const { identity, keepSeed } = this.#options;
     const seed = identity.seed ?? seedOf(this.#options.store);
@@ -226,7 +231,10 @@ export class Members {
     this.#options.onRemoved(removedText(this.self.id));
   }
 
-  /** A member tells how it is, and which instances it has met: so a node that joins learns them from those who let it in. */
+  /**
+   * A member reports its status, and which instances it has met. So a node that joins learns the instances from the
+   * others.
+   */
   onStatus(from: NodeId, status: NodeStatus): void {
     const { context, identity, instances } = this.#options;
     if (!instances.follow(from, status, context.environment.time.nowMs())) return this.#refuse(from);

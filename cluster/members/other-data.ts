@@ -1,8 +1,8 @@
 /**
- * The members that answer with the data of another cluster of the same name. A node cannot tell which of the two has the
- * right data, so a voter with other data stops all writes until a person has decided.
+ * The members that respond with the data of another cluster of the same name. A node cannot tell which of the two has
+ * the right data, so a voter with other data stops all writes until a person has decided.
  *
- * Only the answer at the address of a member counts. A node that merely calls this one cannot stop the cluster.
+ * Only the response at the address of a member counts. A node that merely calls this one cannot stop the cluster.
  */
 import type { Member, NodeId } from "../../raft/types.js";
 import type { Identity } from "../disk/identity.js";
@@ -12,7 +12,7 @@ import type { Time } from "../environment.js";
 import type { Alarm } from "../links.js";
 
 export interface OtherDataOptions {
-  /** In force. */
+  /** The members of the configuration in force. */
   readonly members: () => readonly Member[];
   readonly instances: Pick<Instances, "get">;
   readonly refusals: Refusals;
@@ -21,12 +21,12 @@ export interface OtherDataOptions {
   readonly time: Pick<Time, "nowMs" | "wallMs">;
 }
 
-/** An answer counts for this long: more than the time between two attempts to open a link. */
+/** A response counts for this long, which is more than the time between two attempts to open a link. */
 export const responseMsMax = 4000;
 
 export class OtherData {
   readonly #options: OtherDataOptions;
-  /** The first answer on the wall clock, the last one on the monotonic clock. */
+  /** The time of each member's first response on the wall clock, and of its last one on the monotonic clock. */
   readonly #responses = new Map<NodeId, { readonly sinceMs: number; readonly lastMs: number }>();
 
   constructor(options: OtherDataOptions) {
@@ -43,8 +43,8 @@ export class OtherData {
     this.#responses.set(id, { sinceMs: this.alarmOf(member)?.sinceMs ?? time.wallMs(), lastMs: time.nowMs() });
   }
 
-  /** Whether it runs, and still has other data. */
-  answers(id: NodeId): boolean {
+  /** Whether the member runs, and still has other data. */
+  responds(id: NodeId): boolean {
     const { isUp, time } = this.#options;
     return time.nowMs() - (this.#responses.get(id)?.lastMs ?? -Infinity) < responseMsMax && !isUp(id);
   }
@@ -52,11 +52,11 @@ export class OtherData {
   /** What `GET /cluster` shows for the member; undefined: it is not known to have other data. */
   alarmOf(member: Member): Alarm | undefined {
     const sinceMs = this.#responses.get(member.id)?.sinceMs;
-    if (sinceMs === undefined || !(this.answers(member.id) || this.#wasNeverMet(member))) return undefined;
+    if (sinceMs === undefined || !(this.responds(member.id) || this.#wasNeverMet(member))) return undefined;
     return { kind: "state_mismatch", sinceMs, about: `${member.id} ${this.#causeOf(member)}` };
   }
 
-  /** Why no write may be taken: one text for each voter with other data. */
+  /** Why no write may be taken: one message for each voter with other data. */
   get conflicts(): readonly string[] {
     if (this.#responses.size === 0) return [];
     return this.#options.members().flatMap((member) => (member.voter && this.alarmOf(member)?.about) || []);

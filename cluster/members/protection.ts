@@ -14,7 +14,9 @@ export function storedSettings(store: Pick<Store, "get">): Partial<Settings> {
   return (store.get(keys.meta) as Meta | undefined)?.settings ?? {};
 }
 
-/** The settings that a leader wants. @param own has the defaults of the options that were not given */
+/**
+ * The settings that a leader wants. @param own the node's settings, with defaults for the options that were not given
+ */
 export function withProtection(own: Settings, given: Protection | undefined, stored: Partial<Settings>): Settings {
   if (given === undefined) return own;
   const kept = passedOn.filter((name) => stored[name] !== undefined).map((name) => [name, stored[name]] as const);

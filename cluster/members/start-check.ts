@@ -1,11 +1,11 @@
 /**
- * Compares `--members` with the members that a data directory knows. The flag makes a cluster only at the first start; people change it
- * later to add a node or to correct an address, and have to be told what does that.
+ * Compares `--members` with the members that a data directory knows. The flag makes a cluster only at the first start.
+ * People change it later to add a node or to correct an address, and have to be told how to do that instead.
  */
 import type { Address, Configuration, NodeId } from "../../raft/types.js";
 
 export interface Contradiction {
-  /** The node would go on as a cluster of its own, beside the one that the flag describes. */
+  /** The node would continue as a cluster of its own, apart from the one that the flag describes. */
   readonly isFatal: boolean;
   readonly message: string;
 }
@@ -15,9 +15,9 @@ export interface KnownMembers {
   readonly dataDir: string;
   /** What the flag says. */
   readonly flag: readonly Address[];
-  /** With which the cluster began; empty if this node joined it. */
+  /** The members with which the cluster began. Empty if this node joined it. */
   readonly founders: readonly Address[];
-  /** After the last change that this node has applied. */
+  /** The configuration after the last change that this node has applied. */
   readonly configuration: Configuration;
 }
 
@@ -26,7 +26,7 @@ export function hasAddress({ peer }: Address): boolean {
   return !peer.endsWith(":0");
 }
 
-/** Undefined: the flag says nothing new. A list from before a change of the members is no contradiction. */
+/** Returns undefined if the flag says nothing new. A list from before a change of the members is no contradiction. */
 export function contradictionOf({
   self,
   dataDir,

@@ -15,15 +15,15 @@ export type OwnStatus = Omit<NodeStatus, keyof HealthStatus | "dbBytes" | "atMs"
 
 export interface StatusOptions {
   readonly self: Address;
-  /** In force. */
+  /** The members of the configuration in force. */
   readonly members: () => readonly Member[];
   readonly store: Pick<Store, "sizeBytes">;
   readonly health: Pick<Health, "status" | "onStatus" | "consistency">;
   readonly own: () => OwnStatus;
   readonly instances: Pick<Instances, "get">;
-  readonly otherData: Pick<OtherData, "alarmOf" | "answers">;
+  readonly otherData: Pick<OtherData, "alarmOf" | "responds">;
   readonly send: (to: NodeId, frame: Frame) => void;
-  /** Whether the link to it is up: so a node that dies is noticed at once. */
+  /** Whether the link to the member is up. With this, a node that dies is noticed at once. */
   readonly isUp: (id: NodeId) => boolean;
   /** Wall clock, unix ms. */
   readonly clock: () => number;
@@ -57,9 +57,9 @@ const silentMs = 2500;
 
 interface Heard {
   readonly status: NodeStatus;
-  /** Monotonic. */
+  /** When the status arrived, by the monotonic clock. */
   readonly receivedMs: number;
-  /** Its clock against this one when it was heard; transit time included. */
+  /** The member's clock minus this one when it was heard, including the transit time. */
   readonly skewMs: number;
 }
 
@@ -104,7 +104,7 @@ export class StatusBoard {
       const { id, voter, peer } = member;
       if (id === self.id) return { ...this.#own(), stateHash, voter, peer, lagMs: 0, skewMs: 0, reachable: true };
       const alarm = otherData.alarmOf(member);
-      if (alarm !== undefined) return { ...silent, ...member, alarms: [alarm], reachable: otherData.answers(id) };
+      if (alarm !== undefined) return { ...silent, ...member, alarms: [alarm], reachable: otherData.responds(id) };
       const heard = this.#heard.get(id);
       if (heard === undefined) return { ...silent, ...member, instance: instances.get(id) ?? "" };
       const lagMs = Math.round(nowMs - heard.receivedMs);
@@ -119,7 +119,7 @@ export class StatusBoard {
     return heard.map(([, { status }]) => status);
   }
 
-  /** In its last status, if there is one. */
+  /** The commit index in the member's last status, if there is one. */
   commitIndexOf(id: NodeId): number | undefined {
     return this.#heard.get(id)?.status.commitIndex;
   }
@@ -145,12 +145,14 @@ export class StatusBoard {
     return members.some(({ id }) => id === self.id) ? members : [...members, { ...self, voter: false }];
   }
 
-  /** When a link comes up: the member should know this node's clock before it gets its vote. */
+  /**
+   * Sends the status when a link comes up, because the member should know this node's clock before it gets its vote.
+   */
   tell(to: NodeId): void {
     this.#tell([to]);
   }
 
-  /** When the leader changes: otherwise `GET /cluster` would show two leaders for a second. */
+  /** Sends the status when the leader changes, or `GET /cluster` would show two leaders for a second. */
   tellAll(): void {
     const { self, members } = this.#options;
     this.#tell(members().flatMap(({ id }) => (id === self.id ? [] : [id])));

@@ -17,7 +17,10 @@ export function badKey(key: string, flaw: string): StoreError {
   return new StoreError("bad_url", `${JSON.stringify(key)} cannot be the key of an object: ${flaw}.`);
 }
 
-/** Why this text is no key. URLs and file systems would turn empty parts and dot segments into the key of another object. */
+/**
+ * Why this string is not a key. URLs and file systems would turn empty parts and dot segments into the key of another
+ * object.
+ */
 export function flawOf(key: string): string | undefined {
   const parts = key.split("/");
   if (parts.includes("")) return "it is empty, begins or ends with /, or contains //";
@@ -28,7 +31,7 @@ export function flawOf(key: string): string | undefined {
   return undefined;
 }
 
-/** Whether any key begins with this text. */
+/** Whether any key begins with this string. */
 export function canBeginKey(prefix: string): boolean {
   return flawOf(prefix) === undefined || flawOf(`${prefix}x`) === undefined;
 }
@@ -48,7 +51,7 @@ export function isInRange(key: string, { prefix, after }: Range): boolean {
   return key.startsWith(prefix) && compareKeys(key, after) > 0;
 }
 
-/** Whether a key that begins with this text can be in the range. */
+/** Whether a key that begins with this string can be in the range. */
 export function reachesRange(beginning: string, { prefix, after }: Range): boolean {
   const fitsPrefix = beginning.startsWith(prefix) || prefix.startsWith(beginning);
   return fitsPrefix && (after.startsWith(beginning) || compareKeys(beginning, after) > 0);

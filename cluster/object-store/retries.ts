@@ -19,7 +19,7 @@ export const retryLimits: RetryLimits = {
   retryingMsMax: 40_000,
 };
 
-/** The pause behind a failed attempt. The random half keeps clients that failed together from returning together. */
+/** The pause after a failed attempt. The random half keeps clients that failed together from returning together. */
 export function backoffMsOf(
   { attempt, retryAfterMs }: { readonly attempt: number; readonly retryAfterMs: number },
   { firstPauseMsMax, pauseMsMax }: Pick<RetryLimits, "firstPauseMsMax" | "pauseMsMax">,

@@ -25,13 +25,13 @@ export interface ObjectStore {
 }
 
 export interface Download {
-  /** Of all chunks together. */
+  /** The size of all chunks together. */
   readonly bytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
 export interface Upload extends Download {
-  /** Of all chunks together, in hex. Not every store checks it. */
+  /** The hash of all chunks together, in hex. Not every store checks it. */
   readonly sha256: string;
 }
 
@@ -61,7 +61,7 @@ export type StoreErrorKind =
   | "no_bucket"
   /** The disk or the quota is full. */
   | "full"
-  /** The store did not answer, or answered that it is busy, until the retries ended. */
+  /** Until the retries ended, the store did not respond, or said that it is busy. */
   | "unreachable"
   /** Any other refusal. */
   | "refused";

@@ -67,7 +67,7 @@ interface Accepted extends Hello {
 export class Acceptor {
   readonly #options: AcceptorOptions;
   readonly #server: Server;
-  /** Key: lane and node. */
+  /** The accepted links, by lane and node. */
   readonly #accepted = new Map<string, Accepted>();
   readonly #sockets = new Set<Socket>();
   #closed = false;
@@ -154,9 +154,9 @@ export class Acceptor {
     this.#refuse(response, admission.ok ? noStream : admission);
   }
 
-  #refuse(response: ServerResponse, received: HandshakeResponse): void {
-    const { status, reason } = received;
-    response.writeHead(status, { connection: "close", "content-length": 0, ...refusalHeaders(received) }).end();
+  #refuse(response: ServerResponse, refusal: HandshakeResponse): void {
+    const { status, reason } = refusal;
+    response.writeHead(status, { connection: "close", "content-length": 0, ...refusalHeaders(refusal) }).end();
     this.#options.onRejected(status, reason);
   }
 
@@ -168,7 +168,7 @@ export class Acceptor {
       ([name, value]) => `${name}: ${value}\r\n`,
     );
     stream.end(`HTTP/1.1 ${status} Refused\r\nConnection: close\r\nContent-Length: 0\r\n${hint.join("")}\r\n`);
-    // Closes the connection after the answer. The rest of the request is not read.
+    // This closes the connection after the response. The rest of the request is not read.
     (stream as Socket).destroySoon();
   }
 

@@ -4,13 +4,13 @@
  * A member may connect if it still has the data directory that this node met first. Another node of the cluster may
  * connect as a guest: the configuration here may be older than the one that added it.
  *
- * No sockets, no clock: the network of the tests and that of the simulator follow this rule too.
+ * This file uses no sockets and no clock, so the networks of the tests and of the simulator follow the same rule.
  */
 import type { NodeId } from "../../raft/types.js";
 import type { Instances } from "../disk/instances.js";
 import type { Ban, ClusterMark, Versions } from "../links.js";
 
-/** The fields that a node sends when it connects. A missing or unreadable field is an empty text or 0. */
+/** The fields that a node sends when it connects. A missing or unreadable field is an empty string or 0. */
 export interface Greeting {
   /** The name of the cluster, chosen by people. */
   readonly clusterId: string;
@@ -22,9 +22,9 @@ export interface Greeting {
   readonly instance: string;
   /** Number of this start of the node. It grows with each start. */
   readonly epoch: number;
-  /** The newest cluster version that it supports. Nodes of release 0.1.0 do not send it and count as 1. */
+  /** The newest cluster version that the node supports. A node that sends none counts as 1 (earlier/formats.ts). */
   readonly version: number;
-  /** `host:port` where it listens. This node answers there, even if it does not know the caller yet. */
+  /** The `host:port` at which the node listens. This node responds there, even if it does not know the caller yet. */
   readonly peer: string;
 }
 
@@ -131,13 +131,13 @@ export class ConnectionRule {
     return this.#members.has(id);
   }
 
-  /** Whether this node keeps links to `id`: a member, or a guest, which needs answers. */
+  /** Whether this node keeps links to `id`: a member, or a guest, which needs responses. */
   keepsLinksTo(id: NodeId): boolean {
     return this.#members.has(id) || this.#callers.has(id);
   }
 
   /**
-   * Whether the node that answered as `id` is the one that this node wants to reach. The first instance of a member is
+   * Whether the node that responded as `id` is the one that this node wants to reach. The first instance of a member is
    * stored permanently. That of a guest is not, because a later member may get the same ID.
    */
   recognises(id: NodeId, { instance, version }: Pick<Greeting, "instance" | "version">): boolean {
@@ -146,12 +146,12 @@ export class ConnectionRule {
     return (this.#instances.get(id) ?? this.#callers.get(id) ?? instance) === instance;
   }
 
-  /** Undefined if it has not connected or did not name one. */
+  /** The address that the node has named. Undefined if it has not connected or did not name one. */
   addressOf(id: NodeId): string | undefined {
     return this.#addresses.get(id);
   }
 
-  /** 0 if it is not connected. */
+  /** The newest cluster version that the node supports, or 0 if it is not connected. */
   versionOf(id: NodeId): number {
     return this.#versions.get(id) ?? 0;
   }

@@ -9,7 +9,7 @@ export type PeerEvent =
   /** The link from this node to `node`. */
   | { readonly kind: "up"; readonly node: NodeId; readonly lane: Lane }
   | { readonly kind: "down"; readonly node: NodeId; readonly lane: Lane; readonly reason: string }
-  /** An attempt to open a link failed, or got another answer than 101. */
+  /** An attempt to open a link failed, or got another status than 101. */
   | { readonly kind: "failed"; readonly node: NodeId; readonly lane: Lane; readonly reason: string }
   /** The link from `node` to this node. */
   | { readonly kind: "accepted"; readonly node: NodeId; readonly lane: Lane }

@@ -1,8 +1,8 @@
 /**
  * Decodes frames. Throws a {@link FrameError} for bytes that frame-encoder.ts would not write.
  *
- * It limits lengths, integers and terms, so that a damaged frame cannot take much memory or corrupt the log. Raft decides
- * whether a message makes sense; acceptor.ts decides whether its sender may send it.
+ * The decoder limits lengths, integers and terms, so that a damaged frame cannot take much memory or corrupt the log.
+ * Raft decides whether a message makes sense, and acceptor.ts decides whether its sender may send it.
  */
 import { unreachable } from "../../protocol/frozen/invariant.js";
 import type { ConflictHint, Entry, Message } from "../../raft/types.js";
@@ -130,12 +130,12 @@ function decodeWorkerHeartbeats(reader: MsgpackReader, hasPrefixes: boolean): Wo
   if (!hasPrefixes) return workers.map((worker) => ({ worker, prefixes: [""] }));
   let left = reader.array(frameBytesMax);
   const workerHeartbeats = workers.map((worker) => {
-    if (left === 0) throw new FrameError("a pulse without prefixes");
+    if (left === 0) throw new FrameError("a worker heartbeat without prefixes");
     const length = reader.uint(left - 1);
     left -= 1 + length;
     return { worker, prefixes: Array.from({ length }, () => reader.string(prefixBytesMax)) };
   });
-  if (left > 0) throw new FrameError("prefixes without a pulse");
+  if (left > 0) throw new FrameError("prefixes without a worker heartbeat");
   return workerHeartbeats;
 }
 

@@ -239,23 +239,7 @@ function countedPrefixes({ prefixes }: WorkerHeartbeat): (number | string)[] {
   return [usable.length, ...usable];
 }
 
-/** Format 1 of the frame has only such pulses. */
+/** Whether the heartbeat covers all states. Only such heartbeats fit into format 1 of the frame. */
 function isForAll({ prefixes }: WorkerHeartbeat): boolean {
   return prefixes.length === 1 && prefixes[0] === "";
-}
-
-/** The newest format of each frame that a member reads (docs/upgrades.md). */
-export type Formats = Readonly<Record<"status" | "pulses", number>>;
-
-/** The frame for a member that reads these formats. It would close the link at a field or an alarm that it does not know. */
-export function inFormats(frame: Frame, formats: Formats): Frame {
-  if (frame.kind === "pulses" && formats.pulses === 1)
-    return { ...frame, pulses: frame.pulses.map(({ worker }) => ({ worker, prefixes: [""] })) };
-  if (frame.kind !== "status" || formats.status > 2) return frame;
-  const lastKnown = alarmKinds.indexOf(formats.status === 1 ? "open" : "tokens_differ");
-  const alarms = frame.status.alarms.filter(({ kind }) => alarmKinds.indexOf(kind) <= lastKnown);
-  const status = { ...frame.status, alarms };
-  delete status.backup;
-  if (formats.status === 1) delete status.tokens;
-  return { ...frame, status };
 }

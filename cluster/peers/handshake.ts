@@ -10,7 +10,7 @@ import type { NodeId } from "../../raft/types.js";
 import { instancePattern } from "../disk/instances.js";
 import { bans, type Ban } from "../links.js";
 import type { ConnectionRule, Greeting, Refusal } from "./connection-rule.js";
-import type { Formats } from "./frame-encoder.js";
+import { isOtherDataOfEarlierNode, unnamedVersion, type Formats } from "./earlier/formats.js";
 
 export const peerPath = "/peer";
 /** Name and version of the protocol after the upgrade. */
@@ -18,8 +18,9 @@ const peerProtocol = "slct-peer/3";
 const sumHeader = "slct-sum";
 
 /**
- * `control`: heartbeats, votes, answers, everything small. `bulk`: entries and forwarded proposals. A link is one lane in
- * one direction: frames go from the dialing node to the accepting one.
+ * The lane `control` carries heartbeats, votes, responses and everything else that is small. The lane `bulk` carries
+ * entries and forwarded proposals. A link is one lane in one direction: frames go from the dialing node to the
+ * accepting one.
  */
 export const lanes = ["control", "bulk"] as const;
 export type Lane = (typeof lanes)[number];
@@ -35,7 +36,7 @@ export interface HandshakeResponse {
   readonly ban?: Ban;
 }
 
-/** The HTTP answer to each refusal. */
+/** The HTTP response to each refusal. */
 const responses: Readonly<Record<Refusal, HandshakeResponse>> = {
   "other cluster": { status: 412, reason: "another cluster" },
   "other data": { status: 412, reason: "another cluster of the same name", ban: "other data" },
@@ -106,10 +107,10 @@ function ownHeaders({ clusterId, mark, from, to, instance, epoch, peer, version 
   };
 }
 
-/** The fields that the dialed node sends in its answer. */
+/** The fields that the dialed node sends in its response. */
 export type Host = Pick<Greeting, "instance" | "version">;
 
-/** The answer that opens a link. */
+/** The response that opens a link. */
 export function welcome(self: NodeId, { instance, version }: Host): string {
   const lines = ["HTTP/1.1 101 Switching Protocols", "Connection: Upgrade", `Upgrade: ${peerProtocol}`];
   const node = encodeURIComponent(self);
@@ -124,14 +125,14 @@ export function welcome(self: NodeId, { instance, version }: Host): string {
   return `${lines.join("\r\n")}\r\n\r\n`;
 }
 
-/** Reads the answer. Undefined if it is from another node, of another protocol, or damaged. */
+/** Reads the response. Returns undefined if it is from another node, of another protocol, or damaged. */
 export function welcomedBy(headers: IncomingHttpHeaders, to: NodeId): Host | undefined {
   const fits = headers.upgrade === peerProtocol && isWhole(headers) && headers["slct-node"] === encodeURIComponent(to);
   const instance = fits ? decodeInstance(headers["slct-instance"]) : undefined;
   return instance === undefined ? undefined : { instance, version: decodeVersion(headers["slct-version"]) };
 }
 
-/** Which formats of frames the node reads that sent this answer. */
+/** The formats of frames that the sender of this response reads. */
 export function formatsOf(headers: IncomingHttpHeaders): Formats {
   return { status: decodeNumber(headers["slct-status"]) || 1, pulses: decodeNumber(headers["slct-pulses"]) || 1 };
 }
@@ -145,15 +146,14 @@ export function refusalHeaders({
   return { "slct-reason": reason, ...(status === 426 && { upgrade: peerProtocol }), ...(ban && { "slct-ban": ban }) };
 }
 
-/** The reason of a refusal, for the log of the refused node. Nodes of release 0.1.0 send none. */
+/** The reason of a refusal, for the log of the refused node. Not every node sends one. */
 export function reasonOf(headers: IncomingHttpHeaders): string {
   return typeof headers["slct-reason"] === "string" ? headers["slct-reason"] : "no reason given";
 }
 
 /** The reason if the refusal lasts. */
 export function banOf(headers: IncomingHttpHeaders): Ban | undefined {
-  // Nodes of release 0.2.0 send only the text of this one.
-  if (reasonOf(headers) === responses["other data"].reason) return "other data";
+  if (isOtherDataOfEarlierNode(reasonOf(headers))) return "other data";
   return bans.find((one) => one === headers["slct-ban"]);
 }
 
@@ -220,9 +220,8 @@ function decodeAddress(value: Header): string {
   return /^[A-Za-z0-9.:[\]_-]{1,255}:[1-9]\d{0,4}$/.test(address) ? address : "";
 }
 
-/** Nodes of release 0.1.0 do not send a version and count as 1. */
 function decodeVersion(value: Header): number {
-  return decodeNumber(value) || 1;
+  return decodeNumber(value) || unnamedVersion;
 }
 
 /** 0 if it is not a positive safe integer. */

@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import { invariant } from "../../protocol/frozen/invariant.js";
 
 export interface PeerKey {
-  /** Travels in clear text and tells the other node which of its keys is meant. */
+  /** The identity travels in clear text, and tells the other node which of its keys is meant. */
   readonly identity: string;
   readonly secret: Buffer;
 }
@@ -43,7 +43,10 @@ export class PeerKeys {
   /** Accepted connections, each with the identity of its key. */
   readonly #accepted = new Map<Socket, string>();
 
-  /** To be called before the first connection, and again when the keys have changed. Connections that were accepted with a removed key are closed. */
+  /**
+   * Call this before the first connection, and again when the keys have changed. It closes the connections that were
+   * accepted with a removed key.
+   */
   use(keys: readonly PeerKey[]): void {
     this.#keys = keys;
     for (const [socket, identity] of this.#accepted) if (this.#find(identity) === undefined) socket.destroy();

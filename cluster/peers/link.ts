@@ -1,13 +1,15 @@
 /**
  * The dialing end of one link: it keeps one lane to one node open.
  *
- * It sends frames, and receives only one byte for each ping. With the pings it notices within seconds that the other node
- * has lost power or network, which TCP would report after minutes. Frames are dropped while the link is down. If a frame
- * does not fit into the queue, the link restarts, because a new link tells the sender that frames may be lost.
+ * A link sends frames, and receives only one byte for each ping. With the pings it notices within seconds that the
+ * other node has lost power or network, which TCP would report after minutes. Frames are dropped while the link is
+ * down. If a frame does not fit into the queue, the link restarts, because a new link tells the sender that frames may
+ * be lost.
  */
 import { request } from "node:http";
 import type { Socket } from "node:net";
-import type { EncodedFrame, Formats } from "./frame-encoder.js";
+import type { Formats } from "./earlier/formats.js";
+import type { EncodedFrame } from "./frame-encoder.js";
 import type { Ban } from "../links.js";
 import type { Greeting } from "./connection-rule.js";
 import { banOf, helloHeaders, peerPath, reasonOf, formatsOf, welcomedBy, type Host, type Lane } from "./handshake.js";
@@ -38,8 +40,8 @@ export interface LinkOptions {
   readonly timing: LinkTiming;
   /** The most bytes that wait to be written. One frame is always accepted. */
   readonly queueBytesMax: number;
-  /** Whether the node that answered is the wanted one. */
-  readonly isKnown: (responded: Host) => boolean;
+  /** Whether the node that responded is the wanted one. */
+  readonly isKnown: (host: Host) => boolean;
   readonly onUp: () => void;
   /** The open link has closed. */
   readonly onDown: (reason: string) => void;
@@ -52,8 +54,8 @@ export interface LinkOptions {
 export type Sent = "sent" | "down" | "overflow";
 
 /**
- * The link closes after this many unanswered pings. The second limit applies while data wait to be written, because the
- * ping waits behind them.
+ * The link closes after this many pings without a response. The second limit applies while data wait to be written,
+ * because the ping waits behind them.
  */
 const silentPingsMax = 6;
 const busyPingsMax = 20;
@@ -84,7 +86,7 @@ export class Link {
     return this.#socket !== undefined && !this.#closed;
   }
 
-  /** That the other node reads. */
+  /** The formats of frames that the other node reads. */
   get formats(): Formats {
     return this.#formats;
   }
@@ -116,8 +118,8 @@ export class Link {
 
   /**
    * Resolves when the connection is closed. Queued frames are still sent if the other node reads them at once.
-   * An attempt to open the link goes on, because its answer may be a ban. A node that has lost its data knows the others
-   * only while they are connected, and they close their links to it at once.
+   * An attempt to open the link continues, because its response may be a ban. A node that has lost its data knows the
+   * others only while they are connected, and they close their links to it at once.
    */
   async close(): Promise<void> {
     this.#closed = true;
@@ -150,7 +152,7 @@ export class Link {
     const address = this.#failures % 2 === 0 ? to.peer : (otherAddress() ?? to.peer);
     const headers = helloHeaders({ ...greeting(), lane });
     const dialed = request({ ...dialer.to(address), method: "GET", path: peerPath, headers });
-    const patience = setTimeout(() => fail("no answer"), timing.handshakeMs);
+    const patience = setTimeout(() => fail("no response"), timing.handshakeMs);
     dialed.on("error", (error) => fail(failureOf(error)));
     dialed.on("close", () => fail("closed"));
     dialed.on("response", (response) => {
@@ -161,11 +163,11 @@ export class Link {
     dialed.on("upgrade", (response, socket) => {
       // From here on, the request no longer handles the errors of its socket.
       socket.on("error", () => socket.destroy());
-      const responded = welcomedBy(response.headers, to.id);
-      if (over || this.#closed || responded === undefined || !isKnown(responded)) {
+      const host = welcomedBy(response.headers, to.id);
+      if (over || this.#closed || host === undefined || !isKnown(host)) {
         socket.destroy();
         const other = "its data directory is another one, or its version of slct is too old";
-        return fail(responded === undefined ? "not the node that was dialed" : other);
+        return fail(host === undefined ? "not the node that was dialed" : other);
       }
       over = true;
       clearTimeout(patience);
@@ -184,28 +186,28 @@ export class Link {
   }
 
   #open(socket: Socket): void {
-    let unanswered = 0;
-    const workerHeartbeat = setInterval(() => {
-      if (unanswered >= (socket.writableLength > 0 ? busyPingsMax : silentPingsMax))
+    let silentPings = 0;
+    const pinging = setInterval(() => {
+      if (silentPings >= (socket.writableLength > 0 ? busyPingsMax : silentPingsMax))
         return this.#drop(socket, "silent");
-      unanswered++;
+      silentPings++;
       socket.write(ping);
     }, this.#options.timing.pingMs);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, keepAliveDelayMs);
     socket.setTimeout(0);
     socket.on("data", () => {
-      unanswered = 0;
+      silentPings = 0;
       this.#failures = 0;
     });
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
-      clearInterval(workerHeartbeat);
+      clearInterval(pinging);
       this.#drop(socket, "closed by the peer");
     });
     this.#socket = socket;
     this.#corked = false;
-    // The first ping is answered at once. With that answer, the link counts as good.
+    // The other node responds to the first ping at once. With that response, the link counts as good.
     socket.write(ping);
     this.#options.onUp();
   }

@@ -1,12 +1,13 @@
 /**
- * The links of this node: two to each other member (one per {@link Lane}) to send frames, and a listener for the links of
- * the others. The members can change at any time. A connected guest also gets links, because it needs answers.
+ * The links of this node: two to each other member (one per {@link Lane}) to send frames, and a listener for the links
+ * of the others. The members can change at any time. A connected guest also gets links, because it needs responses.
  *
  * Each link has its own connection, bounded queue and timers, so a peer that hangs delays no other. Small frames have a
  * separate lane, so that heartbeats never wait behind entries.
  */
 import type { NodeId, Address } from "../../raft/types.js";
-import { encodeFrame, frameBytesMax, inFormats, lengthBytes } from "./frame-encoder.js";
+import { inFormats } from "./earlier/formats.js";
+import { encodeFrame, frameBytesMax, lengthBytes } from "./frame-encoder.js";
 import type { Instances } from "../disk/instances.js";
 import { Acceptor } from "./acceptor.js";
 import { ConnectionRule, type Greeting } from "./connection-rule.js";
@@ -42,7 +43,7 @@ export interface PeersOptions {
 }
 
 export interface OpenPeers extends Peers {
-  /** The port at which it listens. */
+  /** The port at which this node listens. */
   readonly port: number;
   readonly links: readonly { readonly node: NodeId; readonly lane: Lane; readonly up: boolean }[];
   /** Sum over all links. */
@@ -197,7 +198,7 @@ class Mesh implements OpenPeers {
       greeting: () => this.#greeting(node),
       timing: this.#timing,
       queueBytesMax: queueBytesMax?.[lane] ?? defaultQueueBytesMax[lane],
-      isKnown: (responded) => this.#rule.recognises(node, responded),
+      isKnown: (host) => this.#rule.recognises(node, host),
       onUp: () => {
         this.#emit({ kind: "up", node, lane });
         if (!this.#closed) handler.onLink(node);
@@ -205,7 +206,7 @@ class Mesh implements OpenPeers {
       onDown: (reason) => this.#emit({ kind: "down", node, lane, reason }),
       onFailed: (reason) => {
         this.#emit({ kind: "failed", node, lane, reason });
-        // The operating system of the other machine answers this when no process listens at the port.
+        // The operating system of the other machine sends this error when no process listens at the port.
         if (reason === "ECONNREFUSED" && !this.#closed) handler.onStopped(node);
       },
       onBanned: (ban) => {

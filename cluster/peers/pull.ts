@@ -7,7 +7,7 @@ import { PassThrough, pipeline as pipe, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { Dialer } from "./dialer.js";
 
-/** The longest silence, in both directions: until the other side answers, and between two pieces. */
+/** The longest silence, in both directions: until the other side responds, and between two pieces. */
 const idleMs = 10_000;
 /** Size of the receive buffer. With a smaller one, a busy node would read only a few kilobytes per turn of its event loop. */
 const arrivedBytesMax = 1024 * 1024;

@@ -27,7 +27,7 @@ export const suite: SecureContextOptions = {
   // No certificate is trusted.
   ca: [],
 };
-/** First byte of a TLS connection. HTTP begins with a letter. */
+/** The first byte of a TLS connection. HTTP begins with a capital letter. */
 const handshakeByte = 0x16;
 
 export interface Guard extends PeerTls {
@@ -41,7 +41,7 @@ export interface Guard extends PeerTls {
 export function guard(server: Server, { keys, isRequired, patienceMs, onPlain, onFailed }: Guard): void {
   const handlers = server.listeners("connection");
   const serve = (socket: Socket) => handlers.forEach((handle) => void handle.call(server, socket));
-  /** By the address of the other side, because the sockets below and above TLS are not the same. */
+  /** The timers are kept by the address of the other side, because the sockets below and above TLS are not the same. */
   const patience = new Map<string, NodeJS.Timeout>();
   const nameOf = ({ remoteAddress, remotePort }: Socket) => `${remoteAddress} ${remotePort}`;
   const secure = createServer({
@@ -82,7 +82,7 @@ export function failureOf(error: NodeJS.ErrnoException): string {
   return isRefused ? "the two nodes have no common peer key" : (error.code ?? error.message);
 }
 
-/** OpenSSL has read an answer in HTTP. The code of the error differs between versions of Node.js. */
+/** Whether OpenSSL has read a response in plain HTTP. The code of the error differs between versions of Node.js. */
 export function speaksNoTls({ message }: Error): boolean {
   return /SSL routines:.*wrong version number/.test(message);
 }

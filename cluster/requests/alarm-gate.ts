@@ -1,8 +1,9 @@
 /**
  * Which commands the leader accepts during an alarm (docs/operations.md).
  *
- * First it refuses new work, so that there is room to finish the work under way; then everything except what frees room. Commands of the
- * nodes themselves are always accepted: they are small and end things.
+ * First the leader refuses new work, so that there is room to finish the work under way. Then it refuses everything
+ * except what frees room. It always accepts the commands of the nodes themselves, because they are small and end
+ * things.
  */
 import { unreachable } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
@@ -13,7 +14,7 @@ export function isHousekeeping({ kind }: Pick<Command, "kind">): boolean {
   return kind === "configure" || kind === "convert" || kind === "withdraw" || kind === "forget" || kind === "expire";
 }
 
-/** No alarm bars one of them and admits the other. */
+/** Whether every alarm treats both commands alike, so that they may share an entry. */
 export function areAdmittedAlike(one: Command, other: Command): boolean {
   return restrictions.every((restriction) => admits(one, restriction) === admits(other, restriction));
 }

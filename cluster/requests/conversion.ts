@@ -1,7 +1,8 @@
 /**
  * Finds the gates, permits and rules of 0.2.0 and 0.3.0 for the engine, which converts them but cannot scan records.
  *
- * It keeps no progress: a new leader finds what is left. No gate or permit is created meanwhile, so one pass finds all.
+ * The search stores no progress, because a new leader finds what is left. No gate or permit is created meanwhile, so
+ * one pass finds all.
  */
 import { limitType, readQueueChannel } from "../../protocol/frozen/limits.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
@@ -37,7 +38,10 @@ export async function* conversionOf(store: Records): AsyncGenerator<CommandOf<"c
   yield { kind: "convert", what: "end", names: [] };
 }
 
-/** Each with its colon, after the empty one. It skips the rest of a namespace or a workflow, so it reads few of the states. */
+/**
+ * Yields the empty namespace, and then all others, each with its colon. The scan skips the rest of a namespace or a
+ * workflow, so it reads few of the states.
+ */
 async function* namespacesIn(store: Records): AsyncGenerator<string> {
   yield "";
   const root = keys.state("");

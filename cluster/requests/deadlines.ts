@@ -14,9 +14,9 @@ export interface DeadlinesOptions {
   /** The key of a deadline in the range that it reads. */
   readonly keyOf: (dueMs: number, seq: number) => string;
   readonly isWanted: (deadline: Deadline) => boolean;
-  /** The clock of the stamps, ms. It never goes back. */
+  /** The clock that stamps the entries, in ms. It never goes back. */
   readonly clock: () => number;
-  /** Further deadlines were read. */
+  /** Called when further deadlines were read. */
   readonly onRead: () => void;
   readonly onError: (error: unknown) => void;
 }
@@ -31,7 +31,7 @@ const pageMax = 1000;
 export class Deadlines {
   readonly #options: DeadlinesOptions;
   #near = new TinyQueue<string>([], compareDeadlines);
-  /** `#near` has exactly the deadlines before this key. Empty: none are wanted now. */
+  /** `#near` has exactly the deadlines before this key. It is empty while no deadlines are wanted. */
   #horizon = "";
   /** Position of a running scan. Later deadlines have to wait, because deadlines are taken in order. */
   #scannedTo: string | undefined;
@@ -48,13 +48,13 @@ export class Deadlines {
     return this.#horizon !== "";
   }
 
-  /** The next one that may be taken, whether or not it is due. */
+  /** The next deadline that may be taken, whether or not it is due. */
   get next(): string | undefined {
     const key = this.#near.peek();
     return key === undefined || (this.#scannedTo !== undefined && key >= this.#scannedTo) ? undefined : key;
   }
 
-  /** Begins with the earliest one. Resolves when those of the next minute are in memory, or as many as there may be. */
+  /** Begins with the earliest deadline. Resolves when those of the next minute are in memory, or as many as may be. */
   start(): Promise<void> {
     this.stop();
     this.#horizon = this.#options.keyOf(0, 0);
@@ -80,7 +80,7 @@ export class Deadlines {
     if (this.#near.length > 2 * nearMax) this.#leave([...this.#near.data].sort(compareDeadlines)[nearMax] ?? key);
   }
 
-  /** Takes those that are due, without those that were disarmed. It looks at `max` of them. */
+  /** Takes the deadlines that are due, except those that were disarmed. It looks at `max` of them. */
   takeDue(max: number): string[] {
     const { store, clock } = this.#options;
     const nowMs = clock();
@@ -95,8 +95,8 @@ export class Deadlines {
     return due;
   }
 
-  /** These were taken, and nothing came of it. */
-  giveBack(due: readonly string[]): void {
+  /** Queues deadlines again that were taken, but whose entry has failed. */
+  restore(due: readonly string[]): void {
     this.#taken = "";
     for (const key of due) this.add(key);
   }
@@ -148,5 +148,6 @@ export class Deadlines {
 
 /** Keys of deadlines are ASCII: their order is that of their UTF-16 units. */
 function compareDeadlines(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  if (a < b) return -1;
+  return a > b ? 1 : 0;
 }

@@ -21,7 +21,10 @@ export interface ExpiryOptions extends Omit<DeadlinesOptions, "onRead"> {
 
 /** Deadlines in one entry, so that applying it stays short. */
 export const expireMax = 100;
-/** While an entry is under way, the next one waits this long: on a slow log entries then grow before their number does. */
+/**
+ * While an entry is under way, the next one waits this long. So on a slow log, entries grow in size before they grow in
+ * number.
+ */
 const patienceMs = 10;
 /** Longest sleep, so that a jump of the wall clock is noticed. */
 const sleepMsMax = 1000;
@@ -34,7 +37,7 @@ export class Expiry {
   #firing = false;
   #flying = 0;
   #cancel: Cancel | undefined;
-  /** Set after a refusal: ends the pause. */
+  /** Cancels the pause after a refusal. Undefined while there is no pause. */
   #rest: Cancel | undefined;
   /** Counts starts and stops. Asynchronous work ends when it sees another number. */
   #reign = 0;
@@ -79,12 +82,12 @@ export class Expiry {
     this.#cancel = this.#options.time.after(Math.min(Math.max(waitMs, 0), sleepMsMax), () => this.#wakeUp());
   }
 
-  /** Due deadlines wait until entries under way are applied, and for the end of a pause. */
+  /** Whether due deadlines must wait, until entries under way are applied or a pause ends. */
   get #isFull(): boolean {
     return this.#rest !== undefined || this.#flying + expireMax > this.#options.flyingMax();
   }
 
-  /** When it may be proposed, ms; earlier if an entry under way is applied before. */
+  /** When the deadline may be proposed, in ms. That is earlier if an entry under way is applied before then. */
   #turnOf(key: string): number {
     return dueOf(key) + (this.#flying === 0 ? 0 : patienceMs);
   }
@@ -123,17 +126,19 @@ export class Expiry {
       await submit({ kind: "expire", keys: due });
       failpoint("timers.after-propose");
     } catch {
-      // This node lost the leadership or is overloaded. Those that were applied all the same have no record when they are taken again.
+      // This node has lost the leadership or is overloaded. If the entry was applied all the same, its deadlines have
+      // no record when they are taken again.
       if (reign !== this.#reign) return;
       this.#flying -= due.length;
-      this.deadlines.giveBack(due);
+      this.deadlines.restore(due);
       this.#rest?.();
       this.#rest = time.after(restMs, () => this.#resume());
       return;
     }
     if (reign !== this.#reign) return;
     this.#flying -= due.length;
-    // One turn later: if the next entry was refused just now, this has to know it first, or deadlines would overtake it.
+    // This waits one turn. If the next entry was refused just now, that must be known first, or later deadlines would
+    // overtake it.
     time.soon(() => {
       if (reign === this.#reign) this.#wakeUp();
     });

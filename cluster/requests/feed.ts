@@ -29,14 +29,17 @@ export class Feed {
   /** A ring buffer: event number n is at n % eventsMax. */
   readonly #ring: Event[] = [];
   #next = 0;
-  /** Index up to which events are not kept. */
+  /** The events up to this index are not kept. */
   #floor: number;
   readonly #listeners = new Set<() => void>();
-  /** One for each request that waits: ends it. */
+  /** Each request that waits has a function here that ends it. */
   readonly #ends = new Set<() => void>();
   #closed = false;
 
-  /** `start`: what the feed begins with. `waitsMax`: requests that may wait at the same time. */
+  /**
+   * @param start the events with which the feed begins
+   * @param waitsMax how many requests may wait at the same time
+   */
   constructor(eventsMax: number, start: EventsPart, waitsMax = Infinity, time = systemTime) {
     this.#eventsMax = eventsMax;
     this.#floor = start.floor;
@@ -63,7 +66,7 @@ export class Feed {
     }
   }
 
-  /** Readers that wait. */
+  /** The number of requests that wait. */
   get count(): number {
     return this.#ends.size;
   }
@@ -97,7 +100,10 @@ export class Feed {
     });
   }
 
-  /** Without `after` all that are kept. @throws SlctError `compacted`, `overloaded`, `no_leader`: the node ends */
+  /**
+   * Without `after`, this reads all events that are kept.
+   * @throws SlctError `compacted`, `overloaded`, or `no_leader` if the node ends
+   */
   async events(query: {
     after?: number;
     prefix: string;

@@ -15,9 +15,11 @@ import { examinedMax, type Pacer } from "./pacer.js";
 import { countTypes, search, searchFull, type Readable } from "./search.js";
 import { findStuck } from "./stuck.js";
 
-/** The lists in the order of the cursor, where nodes of 0.2.0 have the first four, and those of 0.3.0 six, and those of 0.4.0 seven. */
+/**
+ * The lists in the order of the cursor. A new list goes at the end, because other nodes may know only the first ones.
+ */
 const lists = ["failed", "paused", "full", "waiting", "retrying", "types", "owed", "undelivered"] as const;
-/** The most urgent first. `types`: those with runs that wait for a worker. */
+/** The lists, the most urgent first. `types` lists the types with runs that wait for a worker. */
 const byUrgency = [
   "types",
   "owed",
@@ -30,11 +32,11 @@ const byUrgency = [
 ] as const satisfies readonly List[];
 type List = (typeof lists)[number];
 
-/** The part of a page that is kept for each later list, so that many failures do not hide a circle. */
+/** The part of a page that is kept for each later list, so that many failures do not hide a deadlock. */
 const listShare = 0.1;
-/** No name has a control character. */
+/** The position at the start of a list. It cannot be a name, because no name has a control character. */
 const atStart = "\u0001";
-/** Of each type, so many runs are examined at each end of its queue, however long that is. */
+/** For each type, this many runs are examined at each end of its queue, however long that is. */
 const sampledMax = 20;
 const retrying = `${markLabel}=retrying`;
 const owed = `${markLabel}=owed`;
@@ -42,7 +44,7 @@ const owed = `${markLabel}=owed`;
 export interface FindingsQuery extends Survey {
   readonly cursor: string | undefined;
   readonly limit: number;
-  /** Undefined if they are not all known. */
+  /** The workers. Undefined if they are not all known. */
   readonly workers: readonly WorkerOut[] | undefined;
 }
 
@@ -100,11 +102,11 @@ export class Findings {
       case "paused":
         return states({ status: list, order: "newest" }, inState);
       case "retrying":
-        // By ID: each attempt moves a run in the order of time.
+        // This list goes by ID, because each attempt moves a run in the order of time.
         return states({ labels: [retrying] }, (state) => Promise.resolve(retryingOf(reader, state, survey)));
       case "waiting":
         return states({ status: list, order: "oldest" }, async (state) => {
-          // Workers up to 0.2 set no label, and a run may have no room for it.
+          // Not every worker sets the label, and a run may have no room for it.
           const lacksLabel = awaitsRetry(state) && !state.labels?.includes(retrying);
           const found = (await inState(state)) ?? (lacksLabel ? retryingOf(reader, state, survey) : undefined);
           return found ?? this.#stuck(state);
@@ -119,7 +121,7 @@ export class Findings {
     }
   }
 
-  /** The first member of a circle has reported it. */
+  /** The finding `stuck`, unless the run is in a deadlock that its first member has reported. */
   async #stuck(state: State): Promise<FindingOut | undefined> {
     const { nowMs, olderMs } = this.#query;
     const isInDeadlock = this.#found.some(({ Kind, Members }) => Kind === "circle" && Members.includes(state.id));
@@ -149,7 +151,10 @@ export class Findings {
     );
   }
 
-  /** A worker that lacks the version of a run takes it for a moment, and gives it back to the end of the queue. */
+  /**
+   * Samples the runs of a type. A worker that lacks the version of a run takes it for a moment, and releases it to the
+   * end of the queue. So the sample also has the newest runs.
+   */
   async #sample(scope: string, hasWorkers: boolean): Promise<Iterable<State>> {
     const prefix = this.#query.prefix.startsWith(scope) ? this.#query.prefix : scope;
     const states = new Map<string, State>();

@@ -1,6 +1,6 @@
 /**
  * Puts small commands that arrive in one turn into one log entry, if they allow it (docs/decisions/035-shared-entries.md).
- * Each keeps its own answer, and all keep their order.
+ * Each command keeps its own response, and all keep their order.
  */
 import type { Command } from "../../select/command.js";
 import type { ResponseOf, Outcome } from "../../select/outcome.js";
@@ -50,7 +50,7 @@ export class Groups {
     );
   }
 
-  /** No turn follows, so nothing may wait for one. */
+  /** Proposes what is left. No further turn follows, so later commands must not wait for one. */
   close(): void {
     this.#isClosed = true;
     this.flush();

@@ -1,6 +1,6 @@
 /**
- * Answers the questions of docs/api/inspection.md from this node's records. cluster/inspect/ decides what to say; this
- * file reads the pages for it.
+ * Serves the questions of docs/api/inspection.md from this node's records. cluster/inspect/ decides what to say, and
+ * this file reads the pages for it.
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
@@ -33,9 +33,11 @@ import { scan } from "./scan.js";
 import { search, type Readable } from "./search.js";
 import { findStuck } from "./stuck.js";
 
-/** Questions that are answered at the same time. */
+/** The most questions that are served at the same time. */
 const runningMax = 64;
-/** A stale read gets an earlier answer for so many times the time that it took: 0.1 % of a core for each question. */
+/**
+ * A stale read reuses an earlier response for this many times the time that it took: 0.1 % of a core for each question.
+ */
 const reuseFactor = 1000;
 const reuseMsMax = 60_000;
 const keptMax = 32;
@@ -64,7 +66,7 @@ export class Inspector {
     this.#workers.onApplied(command, applied, nowMs);
   }
 
-  /** This node or another one has got these pulses. */
+  /** Notes worker heartbeats that this node or another one has got. */
   onWorkerHeartbeats(workerHeartbeats: readonly WorkerHeartbeat[]): void {
     const nowMs = this.#nowMs();
     for (const workerHeartbeat of workerHeartbeats) this.#workers.onWorkerHeartbeat(workerHeartbeat, nowMs);

@@ -1,9 +1,10 @@
 /**
  * The leader's side: takes commands of all members, stamps them with the time, and proposes them to Raft.
  *
- * A refusal is final for the term: each repetition gets the same answer. So one refusal proves that the command was not and will not
- * be applied, whatever copies are under way. Two things are held instead of refused: commands that arrive while leadership is handed
- * over (their origin sends them again to the next leader), and for a second those that arrive faster than the store can write.
+ * A refusal is final for the term: each repetition gets the same response. So one refusal proves that the command was
+ * not and will not be applied, whatever copies are under way. Two kinds of commands are held instead of refused:
+ * - those that arrive while the leadership is handed over. Their origin sends them again to the next leader.
+ * - for a second, those that arrive faster than the store can write.
  */
 import { decodeEntry, stampEntry } from "../codec.js";
 import type { Raft } from "../../raft/raft.js";
@@ -24,7 +25,7 @@ export interface IntakeOptions {
   readonly refuse: (origin: NodeId, refused: Refused) => void;
 }
 
-/** A member since its last start, in this term. */
+/** What the leader knows about the commands of one member, since that member's last start and in this term. */
 interface Source {
   readonly origin: NodeId;
   readonly epoch: number;
@@ -32,11 +33,11 @@ interface Source {
   decided: number;
   /** Refused numbers, oldest first; all others were proposed. */
   readonly refused: Map<number, FinalReason>;
-  /** Arrived during a transfer of leadership, or while the store was behind. */
+  /** The commands that arrived during a transfer of leadership, or while the store was behind. */
   held: Forward[];
 }
 
-/** Refused numbers kept per source. Repetitions of older ones get no answer. */
+/** The refused numbers that are kept for each source. Repetitions of older ones get no response. */
 const refusedMax = 16_384;
 /** Bytes held, of all sources; what comes beyond them is refused. */
 const heldBytesMax = 64 * 1024 * 1024;

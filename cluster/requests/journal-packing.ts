@@ -1,8 +1,9 @@
 /**
  * Compresses entries of journals before they go into the log, and expands them for readers. The engine stores them unread.
  *
- * A packed entry is a zero byte, with which no JSON text begins, and then raw DEFLATE (RFC 1951). Only the node that takes a request
- * compresses, after the digest of the put-back is made. So replicas and repetitions agree, whatever their version of zlib.
+ * A packed entry is a zero byte, with which no JSON text begins, and then raw DEFLATE (RFC 1951). Only the node that
+ * takes a request compresses, after the digest of the commit is made. So replicas and repetitions agree, whatever their
+ * version of zlib.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Command } from "../../select/command.js";
@@ -13,7 +14,10 @@ import type { View } from "../../select/view.js";
 const packedMark = 0;
 /** A shorter entry saves too little for the time that zlib needs to start. */
 const packedBytesMin = 2048;
-/** Of one command, because the node does nothing else meanwhile. Further entries stay as they are. */
+/**
+ * The most bytes that are compressed for one command, because the node does nothing else meanwhile. Further entries
+ * stay as they are.
+ */
 export const packedBytesMax = 128 * 1024;
 const windowBitsMax = 15;
 /** zlib finds no repetition in the last bytes of its window. */

@@ -9,7 +9,7 @@ import type { Time } from "../environment.js";
 export const examinedMax = 250;
 
 export class Pacer {
-  /** It counts the work. */
+  /** The reader counts the work, and so decides when a step ends. */
   readonly reader: Reader;
   readonly #time: Time;
 

@@ -51,7 +51,7 @@ async function pageOf(
     .sort(([a], [b]) => compareKeys(a, b));
 }
 
-/** The same place among the keys of states. Both kinds of keys differ only in their first letter. */
+/** The same position among the keys of states. Both kinds of keys differ only in their first letter. */
 function amongStates(chanKey: string): string {
   return stateRoot.slice(0, 1) + chanKey.slice(1);
 }

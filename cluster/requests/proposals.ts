@@ -1,5 +1,5 @@
 /**
- * Commands that this node has taken and not yet answered.
+ * The commands that this node has taken, and that have no response yet.
  *
  * No command is executed twice, although a lost one is sent again (docs/decisions/001-forwarding-without-duplicates.md). Each is sent
  * to the leader with its term, and a leader of another term refuses it. Once the first entry of a later term is applied here, a
@@ -22,11 +22,11 @@ interface Proposal extends Forward {
   readonly startedMs: number;
   readonly resolve: (committed: Committed) => void;
   readonly reject: (error: SlctError) => void;
-  /** If it is set: the only term under which this may be proposed. */
+  /** If this is set, the command may be proposed only under this term. */
   readonly fence: Term | undefined;
-  /** Term under which it was sent; 0: not sent, so it cannot have been applied. */
+  /** The term under which the command was sent. At 0 it was not sent, so it cannot have been applied. */
   sentTerm: Term;
-  /** Sent under `sentTerm` and not refused. At 0 it cannot have been applied. */
+  /** The copies that were sent under `sentTerm` and not refused. At 0 the command cannot have been applied. */
   copies: number;
   /** The next {@link Proposals.pump} sends it. */
   queued: boolean;
@@ -42,7 +42,7 @@ export interface ProposalsOptions {
   readonly send: (leader: NodeId, term: Term, batch: readonly Forward[]) => void;
   /** Calls {@link Proposals.pump} soon. */
   readonly wake: () => void;
-  /** Seconds from submission to answer. */
+  /** Reports the time from the submission to the response. */
   readonly observe: (seconds: number) => void;
   readonly time?: Time;
 }
@@ -66,13 +66,13 @@ const noLeader = () => new SlctError("no_leader", "no leader is reachable; nothi
 export class Proposals {
   readonly #options: ProposalsOptions;
   readonly #time: Time;
-  /** In order of `seq`, which is the order of deadlines. */
+  /** The open proposals in the order of `seq`, which is also the order of their timeouts. */
   readonly #open = new Map<number, Proposal>();
-  /** In order of `seq`. Some may have been answered in the meantime. */
+  /** The proposals to send, in the order of `seq`. Some may have ended in the meantime. */
   #unsent: Proposal[] = [];
   /** How many were sent and are not decided. */
   #undecided = 0;
-  /** Where these were sent. */
+  /** The leader to which the undecided proposals were sent. */
   #target: { readonly leader: NodeId; readonly term: Term } = { leader: "", term: 0 };
   /** The leader of this term has lost its office: nothing is sent under it. */
   #refusedTerm: Term = 0;
@@ -112,12 +112,12 @@ export class Proposals {
       return Promise.reject(new SlctError("overloaded", "too many requests wait to be committed; nothing was done"));
     }
     const seq = ++this.#seq;
-    return new Promise((response, reject) => {
-      // Throws if it is too large for the log.
+    return new Promise((fulfil, reject) => {
+      // This throws if the command is too large for the log.
       const data = encodeEntry({ node, epoch, seq }, command);
       const startedMs = this.#time.nowMs();
-      // The engine answers each command with its own kind (AnswerOf).
-      const resolve = response as (committed: Committed) => void;
+      // The engine responds to each kind of command with its own kind of response (`ResponseOf`).
+      const resolve = fulfil as (committed: Committed) => void;
       const proposal: Proposal = {
         seq,
         data,
@@ -159,12 +159,12 @@ export class Proposals {
 
   /**
    * This node applied the entry of its proposal `seq`.
-   * @param hold calls what it is given when the client may have its answer
+   * @param hold calls the function that it is given when the client may have its response
    */
   applied(
     seq: number,
     committed: { readonly index: number; readonly outcome: Outcome },
-    hold: (respond: () => void) => void = (response) => response(),
+    hold: (respond: () => void) => void = (respond) => respond(),
   ): void {
     const proposal = this.#open.get(seq);
     if (proposal === undefined) return;
@@ -224,7 +224,7 @@ export class Proposals {
     this.#unsent = [];
   }
 
-  /** If it was sent, its outcome is unknown; `why` says the reason. */
+  /** Fails a proposal. If it was sent, its outcome is unknown, and `why` says the reason. */
   #end(proposal: Proposal, why: string): void {
     const unknown = () =>
       new SlctError("timeout", `${why}; it may still be applied: repeat it with the same Request-Id or lock`);

@@ -85,12 +85,12 @@ async function visitStates(
   });
 }
 
-/** That a state owns a name is not enough. */
+/** Whether a list shows the channel. That a state owns its name is not enough. */
 function isUsed({ explicit, sendq, recvq }: Chan): boolean {
   return explicit || sendq.count + recvq.count > 0;
 }
 
-/** Those whose owners are gone are in it until they are removed. */
+/** Lists channels. A channel whose owners are gone stays in the list until it is removed. */
 export async function listChans(
   store: Readable,
   query: { prefix: string; closedBeforeMs?: number; cursor?: string; limit: number },

@@ -1,6 +1,6 @@
 /**
- * Linearizable reads (ReadIndex, Raft dissertation 6.4): the leader confirms its commit index, and a read is answered when this node has
- * applied that index. One round serves all reads that waited when it began.
+ * Linearizable reads (ReadIndex, Raft dissertation 6.4): the leader confirms its commit index, and a read is served
+ * when this node has applied that index. One round serves all reads that waited when it began.
  */
 import TinyQueue from "tinyqueue";
 import { SlctError } from "../../protocol/errors.js";
@@ -38,7 +38,7 @@ export interface ReadsOptions {
   readonly time?: Time;
 }
 
-/** Without an answer for so long, the round is asked again. */
+/** Without a response for this long, the node asks for the round again. */
 const roundTimeoutMs = 500;
 
 export class Reads {

@@ -1,6 +1,6 @@
 /**
- * The door of this room: everything between a request and its answer. A command goes to the leader and into the log; when its entry
- * is applied here, the client that waits gets the outcome.
+ * The entry point of this folder, which has everything between a request and its response. A command goes to the leader
+ * and into the log. When its entry is applied here, the client that waits gets the outcome.
  */
 import type { Counter, Histogram } from "prom-client";
 import type { Command } from "../../select/command.js";
@@ -43,10 +43,10 @@ export interface RequestsOptions {
   readonly health: {
     /** What the leader must not take just now. */
     limit(): Limit | undefined;
-    /** Whether the last status of another member named no tokens: it has none, or runs 0.2.0. */
+    /** Whether the last status of another member named no tokens, so that it shares Request-Ids among all clients. */
     hasMemberWithoutTokens(): boolean;
   };
-  /** Of the last run, if it ended at the index that is applied now. */
+  /** The events of the node's last run, if that ended at the index that is applied now. */
   readonly events: EventsPart | undefined;
   readonly leadership: () => Leadership;
   readonly metrics: RequestMetrics;
@@ -186,10 +186,10 @@ export class Requests {
 
   /** This node applied its command `seq`. Its effects were passed on before. */
   onOutcome(seq: number, { index, command, applied }: Own): void {
-    // The entries that go on waking are deadlines of the leader, which must not wait for themselves.
+    // The entries that continue the waking are deadlines of the leader, which must not wait for themselves.
     const effects = command.kind === "expire" ? [] : applied.effects;
     const { outcome } = applied;
-    this.proposals.applied(seq, { index, outcome }, (response) => this.#wakings.hold(effects, response));
+    this.proposals.applied(seq, { index, outcome }, (respond) => this.#wakings.hold(effects, respond));
   }
 
   /** An effect of an applied entry reaches the requests, timers and readers of events that it concerns. */
@@ -222,7 +222,7 @@ export class Requests {
     this.intake.retell(to);
   }
 
-  /** Requests that wait are answered with what there is. */
+  /** Ends all waits. Their requests get a response with what there is. */
   drain(): void {
     this.#isDrained = true;
     this.waits.close();
@@ -230,7 +230,7 @@ export class Requests {
     this.feed.close();
   }
 
-  /** No proposal or read is answered from now on. */
+  /** Ends all proposals and reads, and refuses new ones. */
   close(): void {
     this.timers.stop();
     this.#wakings.close();

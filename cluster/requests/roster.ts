@@ -13,10 +13,10 @@ import type { Question } from "../node.js";
 import { scan } from "./scan.js";
 import { countTypes, search, type Readable } from "./search.js";
 
-/** Workers or queues in one answer. */
+/** The most workers or queues in one response. */
 export const listedMax = 1000;
 
-/** Which names an answer is about. */
+/** Which names a response is about. */
 export interface Scope {
   readonly reader: Reader;
   readonly prefix: string;
@@ -81,7 +81,7 @@ export class Roster {
     return { KnownSince: Math.floor(this.#memory.sinceMs), Complete: isWhole && this.#memory.isComplete(nowMs) };
   }
 
-  /** All of them, the active ones first. */
+  /** All workers of the scope, the active ones first. */
   async list({ reader, prefix, nowMs }: Scope): Promise<WorkerOut[]> {
     if (!this.#isLoaded) await this.#load(nowMs);
     return this.#memory.list(nowMs, {
@@ -90,7 +90,9 @@ export class Roster {
     });
   }
 
-  /** The log that a node applies after its start has neither the polls nor the leases that began earlier. */
+  /**
+   * Reads the polls and leases that began before this node started, because the log that it applies does not have them.
+   */
   async #load(nowMs: number): Promise<void> {
     const all = { prefix: "", limit: Infinity };
     await scan(this.#store, keys.demands, all, (_, key) => {

@@ -61,7 +61,9 @@ export async function scan(
   if (compareKeys(after, gte) > 0) gte = after;
   const lt = successor(root + query.prefix);
   let limit = Math.min(firstMax, query.limit);
-  for (let [scanned, bytes] = [0, 0]; ;) {
+  let scanned = 0;
+  let bytes = 0;
+  for (;;) {
     const page = await store.range({ gte, lt, limit });
     for (const [key, value] of page) {
       const { id, full } = visit(value, key);
@@ -70,12 +72,12 @@ export async function scan(
       if (full || ++scanned >= scanMax || bytes >= scanBytesMax) return id;
     }
     if (page.length < limit) return undefined;
-    // Mostly the second time is enough. It reads more and more if few records match, but not if they are large.
+    // The second read is usually enough. Reads grow if few records match, but not if the records are large.
     limit = Math.min(readMax, Math.max(query.limit, limit * 4), Math.ceil((readBytesMax * scanned) / bytes));
   }
 }
 
-/** The least string behind all that start with `prefix`, in the order of code points. */
+/** The least string after all that start with `prefix`, in the order of code points. */
 export function successor(prefix: string): string {
   const points = [...prefix];
   while (points.at(-1) === lastPoint) points.pop();

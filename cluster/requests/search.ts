@@ -54,7 +54,7 @@ function statusesOf(status: StateFilter["status"]): readonly Status[] {
   return status === "open" ? ["waiting", "pending", "running", "paused"] : [status];
 }
 
-/** The place of a state in a list. A cursor is the last place of its page. */
+/** The position of a state in a list. A cursor is the last position of its page. */
 export function positionOf({ order }: StateQuery, state: Summary): string {
   return order === undefined ? state.id : timePosition(state);
 }

@@ -1,9 +1,9 @@
 /**
  * Keeps the retry of a plain request exactly-once while a cluster changes to Request-Ids that belong to tokens.
  *
- * A node with tokens puts the name of the token into the route of a plain send, receive or select. A node without tokens does not, nor
- * does a node of 0.2.0: there, all clients share the IDs. A retry must find its first attempt under either route. So a request uses the
- * shared ID if its first attempt did, or if the ID is free and the retry may reach such a node.
+ * A node with tokens puts the name of the token into the route of a plain send, receive or select. At a node whose
+ * status names no tokens, all clients share the IDs. A retry must find its first attempt under either route. So a
+ * request uses the shared ID if its first attempt did, or if the ID is free and the retry may reach such a node.
  */
 import { keys } from "../../select/keys.js";
 import type { Remembered } from "../../select/outcome.js";
@@ -17,7 +17,10 @@ export interface SharedIdsOptions {
   readonly time: Pick<Time, "nowMs">;
   /** Resolves when the store has every entry that was committed before the call. */
   readonly fresh: () => Promise<void>;
-  /** A member that this node has not heard of does not count: with it, two nodes of one release could choose different routes. */
+  /**
+   * Whether another member shares IDs. A member that this node has not heard of does not count, or two equal nodes
+   * could choose different routes.
+   */
   readonly othersShare: () => boolean;
 }
 
@@ -36,7 +39,7 @@ export class SharedIds {
     this.#sharedMs = options.time.nowMs();
   }
 
-  /** As `Node.sharesId`. Once no member writes shared IDs, it only reads local records. */
+  /** Implements `Node.sharesId`. Once no member writes shared IDs, it only reads local records. */
   async isUsedBy({ requestId, sharedRoute, ownRoute, cases }: PlainRequest): Promise<boolean> {
     const { store, time, fresh, othersShare } = this.#options;
     const nowMs = time.nowMs();

@@ -1,5 +1,6 @@
 /**
- * The deadlines of the log, on the leader: proposes those that are due by key. Applying checks each again.
+ * Watches the deadlines of the log on the leader, and proposes the keys of those that are due. The engine checks each
+ * again.
  *
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
@@ -21,15 +22,15 @@ export interface TimersOptions {
   readonly store: Pick<Store, "range" | "get">;
   /** Proposes under the term in which the deadline was found, and no other. */
   readonly submit: (command: Command) => Promise<Committed>;
-  /** The clock of the stamps, ms. It never goes back, so what is due here is due in the log. */
+  /** The clock that stamps the entries, in ms. It never goes back, so what is due here is due in the log. */
   readonly clock: () => number;
-  /** Of the deadlines that somebody waits for. */
+  /** Reports how late the deadlines are that somebody waits for. */
   readonly observeLateness: (seconds: number) => void;
   readonly onError: (error: unknown) => void;
   readonly time?: Time;
 }
 
-/** Whether somebody waits for it. The others remove records. */
+/** Whether somebody waits for this kind of deadline. The other kinds remove records. */
 const isUrgent = {
   time: true,
   notBefore: true,
@@ -76,7 +77,7 @@ export class Timers {
       ...options,
       time,
       isWanted: ({ kind }: Deadline) => !isUrgent[kind],
-      // What the others leave, and always one entry: under constant load records must not pile up.
+      // Removals get what the timers leave, but always one entry, because records must not pile up under constant load.
       flyingMax: () => Math.max(flyingMax - this.#urgent.flying, expireMax),
     };
     this.#removals = new Expiry({ ...removals, keyOf: keys.removal });
@@ -103,8 +104,9 @@ export class Timers {
   }
 
   /**
-   * The settings of this leader are in force. If the retention time became shorter, removals are too late: they are proposed at once, and
-   * applying moves them. All others are due before the range that it reads.
+   * Call this when the settings of this leader are in force. If the retention time became shorter, some removals are
+   * too late. They are proposed at once, and the engine moves them. All other removals are due before the range that
+   * this reads.
    */
   async hasten(): Promise<void> {
     await Promise.all([this.#hasten(keys.removal), this.#hasten(keys.deadline)]);

@@ -18,8 +18,8 @@ const walkMax = 10_000;
 export const sides = ["send", "recv"] as const;
 
 /**
- * Each state that waits on `id` once. Undefined: they are too large to look at all of them for each page, or for all pages of `limit` it
- * takes less to look through all states.
+ * The states that wait on `id`, each once. Returns undefined if they are too large to read for each page, or if looking
+ * through all states is cheaper for pages of `limit`.
  */
 export function statesOn(store: Records, id: string, limit: number): State[] | undefined {
   const chan = store.get(keys.chan(id)) as Chan | undefined;

@@ -1,10 +1,12 @@
 /**
  * Requests of this node that wait for something: polls, plain sends and receives, `PUT ?wait`.
  *
- * Each waits in the log under a {@link Ref}. When an entry answers it, the node named in the ref tells its client. When the client's time
- * is over, the wait is withdrawn through the log as well: so a value is either in the answer or still in its channel, never lost.
+ * Each request waits in the log under a {@link Ref}. When an entry serves it, the node named in the ref tells its
+ * client. When the client's time is over, the wait is withdrawn through the log as well. So a value is either in the
+ * response or still in its channel, and never lost.
  *
- * A state whose client has left is given back, unless the request has a Request-Id: a repetition at another node gets the same lease.
+ * A state whose client has left is released, unless the request has a Request-Id. Then a repetition at another node
+ * gets the same lease.
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
@@ -15,7 +17,7 @@ import { failpoint } from "../failpoint.js";
 import type { Committed, Waitable } from "../node.js";
 
 type Arrival = { readonly index: number } & (
-  | { readonly kind: "granted"; readonly handOuts: readonly StateDelivery[]; readonly shared: boolean }
+  | { readonly kind: "granted"; readonly deliveries: readonly StateDelivery[]; readonly shared: boolean }
   | { readonly kind: "result"; readonly result: Result }
 );
 
@@ -23,7 +25,7 @@ export interface WaitsOptions {
   readonly node: string;
   readonly epoch: number;
   readonly waitsMax: number;
-  /** Last index of the log at the start. An earlier run may have answered what was granted up to there. */
+  /** The last index of the log at the start. An earlier run of this node may have sent what was granted up to there. */
   readonly replayedTo?: number;
   readonly submit: (command: Command) => Promise<Committed>;
   readonly onError: (message: string, error: unknown) => void;
@@ -34,11 +36,11 @@ export interface WaitsOptions {
 
 interface Wait {
   arrival: Arrival | undefined;
-  /** It is gone from the log: this node was forgotten, or a repetition of the request waited to its end. */
+  /** Why the wait is gone from the log: this node was forgotten, or a repetition of the request has timed out. */
   dropped: "forgotten" | "withdrawn" | undefined;
-  /** Index of the entry that parked it; undefined until this node knows it. */
+  /** The index of the entry that parked the wait. Undefined until this node knows it. */
   parkedIndex: number | undefined;
-  /** Called when there is an answer, the time is over, or the client or this node ends. */
+  /** Called when there is a response, the time is over, or the client or this node ends. */
   readonly end: () => void;
   readonly ended: Promise<void>;
 }
@@ -49,9 +51,9 @@ interface Parked {
   readonly wait: Wait;
   readonly index: number;
   readonly outcome: Acceptance;
-  /** It waits for states, which can be given back; not for a value. */
+  /** The command waits for states, which can be released, and not for a value, which could be lost. */
   readonly delivers: boolean;
-  /** It has a Request-Id: a repetition may wait for the same answer, at another node. */
+  /** The command has a Request-Id, so a repetition may wait for the same response at another node. */
   readonly repeatable: boolean;
   readonly waitMs: number;
   readonly signal: AbortSignal;
@@ -65,9 +67,11 @@ export class Waits {
   readonly #options: WaitsOptions;
   readonly #time: Time;
   readonly #open = new Map<number, Wait>();
-  /** They ended here and may still wait in the log: withdrawn again and again until that is committed. */
+  /**
+   * The waits that ended here and may still be in the log. They are withdrawn again and again until that is committed.
+   */
   #leftovers: Ref[] = [];
-  /** `seq` of the leftovers whose clients have their answer, and so will not repeat the request. */
+  /** The `seq` of the leftovers whose clients have their response, and so will not repeat the request. */
   readonly #finished = new Set<number>();
   #withdrawing = false;
   #seq = 0;
@@ -84,7 +88,7 @@ export class Waits {
     return this.#open.size;
   }
 
-  /** For what waits as long as the node runs: the callback dispatcher. */
+  /** A new ref. The callback dispatcher also needs one, for a poll that waits as long as the node runs. */
   newRef(): Ref {
     return { node: this.#options.node, epoch: this.#options.epoch, seq: ++this.#seq };
   }
@@ -94,7 +98,7 @@ export class Waits {
     build: (ref: Ref) => C,
     options: { waitMs: number; signal: AbortSignal },
   ): Promise<Committed<ResponseOf<C>>> {
-    // What comes later to a command is of the kind that it would have got at once.
+    // A response that comes later has a kind that the command could also have got at once.
     return (await this.#submit(build, options)) as Committed<ResponseOf<C>>;
   }
 
@@ -110,14 +114,14 @@ export class Waits {
       if (!outcome.ok) return { index, outcome };
       const kind = kindOf(command);
       if (outcome.answer.kind !== "parked")
-        return this.#responded(index, outcome, options.signal.aborted && !kind.repeatable);
+        return this.#servedAtOnce(index, outcome, options.signal.aborted && !kind.repeatable);
       return await this.#parked({ ref, wait, index, outcome, ...kind, ...options });
     } finally {
       this.#open.delete(ref.seq);
     }
   }
 
-  /** An entry answered or ended waits. Called in log order. */
+  /** An entry has served or ended waits. This is called in log order. */
   onEffect(effect: Effect, index: number): void {
     if (effect.kind !== "granted" && effect.kind !== "answered" && effect.kind !== "withdrawn") return;
     const holders = effect.kind === "granted" ? effect.demand.holders : effect.holders;
@@ -131,11 +135,11 @@ export class Waits {
         if (wait) arrive(wait, { kind: "result", index, result: effect.result });
       } else if (wait) {
         failpoint("waits.before-hand-out");
-        arrive(wait, { kind: "granted", index, handOuts: effect.handOuts, shared: holders.length > 1 });
+        arrive(wait, { kind: "granted", index, deliveries: effect.handOuts, shared: holders.length > 1 });
         failpoint("waits.after-hand-out");
       } else if (holders.length === 1 && index > replayedTo) {
         const isFinished = ref.epoch === epoch && this.#finished.has(ref.seq);
-        if (effect.demand.requestKey === undefined || isFinished) this.#giveBack(effect.handOuts);
+        if (effect.demand.requestKey === undefined || isFinished) this.#release(effect.handOuts);
       }
     }
   }
@@ -155,19 +159,19 @@ export class Waits {
     try {
       return await this.#options.submit(command);
     } catch (error) {
-      // It may wait in the log all the same, and nobody here would take what comes.
+      // The command may wait in the log all the same, and nobody here would take what comes.
       if (!isUntouched(error)) this.#leave(ref);
       throw error;
     }
   }
 
-  /** The states in a repeated answer may already have a holder. */
-  #responded(index: number, outcome: Acceptance, isUnwanted: boolean): Committed {
+  /** Handles a response that came at once. The states in a repeated response may already have a holder. */
+  #servedAtOnce(index: number, outcome: Acceptance, isUnwanted: boolean): Committed {
     const { answer: response } = outcome;
     if (response.kind !== "handOuts") return { index, outcome };
     if (outcome.repeated === true) return { index, outcome, shared: true };
     const deliveries = this.#current(response.handOuts);
-    if (isUnwanted) this.#giveBack(deliveries);
+    if (isUnwanted) this.#release(deliveries);
     return { index, outcome: { ...outcome, answer: { ...response, handOuts: deliveries } } };
   }
 
@@ -190,21 +194,24 @@ export class Waits {
 
   #arrived({ index, ...arrival }: Arrival, { outcome, signal, repeatable }: Parked): Committed {
     if (arrival.kind === "result") return { index, outcome: { ...outcome, answer: arrival } };
-    const deliveries = this.#current(arrival.handOuts);
+    const deliveries = this.#current(arrival.deliveries);
     // The state was deleted or has another holder by now. The PUT itself was accepted.
     if (deliveries.length === 0) return { index, outcome };
-    if (signal.aborted && !repeatable) this.#giveBack(deliveries);
+    if (signal.aborted && !repeatable) this.#release(deliveries);
     const response = { ...outcome.answer, kind: "handOuts", handOuts: deliveries } as const;
     return { index, outcome: { ...outcome, answer: response }, shared: arrival.shared };
   }
 
-  /** Without those whose lease ended while this process was stopped: they may have another holder. */
+  /**
+   * Drops the deliveries whose lease ended while this process was stopped, because their states may have another
+   * holder.
+   */
   #current(deliveries: readonly StateDelivery[]): readonly StateDelivery[] {
     const nowMs = this.#options.clock?.() ?? -Infinity;
     return deliveries.filter(({ state }) => state.lock === undefined || state.lock.untilMs > nowMs);
   }
 
-  /** What arrives before the entry of the withdrawal is the answer. */
+  /** Withdraws the wait. What arrives before the entry of the withdrawal is still the response. */
   async #withdraw(parked: Parked): Promise<Committed> {
     const { ref, wait, index, outcome, delivers, signal } = parked;
     let withdrawnIndex: number | undefined;
@@ -216,18 +223,18 @@ export class Waits {
       this.#leave(ref);
     }
     if (wait.arrival !== undefined) return this.#arrived(wait.arrival, parked);
-    // A state that still comes is given back. A value that still comes would be lost, so the client has to ask again.
+    // A state that still comes is released. A value that still comes would be lost, so the client has to ask again.
     if (withdrawnIndex === undefined && wait.dropped === undefined && !delivers) throw unknownEnd();
     return { index: withdrawnIndex ?? index, outcome };
   }
 
-  #giveBack(deliveries: readonly StateDelivery[]): void {
+  #release(deliveries: readonly StateDelivery[]): void {
     for (const { state } of deliveries) {
       if (state.lock === undefined) continue;
       this.#options
         .submit({ kind: "unlock", id: state.id, lock: state.lock.token, delayMs: 0 })
         .catch((error: unknown) =>
-          this.#options.onError("a hand-out without taker was not given back; its lease runs", error),
+          this.#options.onError("a delivery without a taker was not released; its lease runs", error),
         );
     }
   }
@@ -246,7 +253,7 @@ export class Waits {
         this.#leftovers = this.#leftovers.slice(refs.length);
         for (const { seq } of refs) this.#finished.delete(seq);
       } catch {
-        // No leader or no room: the next start of this node would forget them, until then try again.
+        // There is no leader or no room. Only the next start of this node would forget these waits, so it keeps trying.
         await pause(this.#time, retryMs);
       }
     }

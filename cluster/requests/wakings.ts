@@ -1,33 +1,34 @@
 /**
- * Holds the answer to a command that closed channels, or gave them a buffer, until all who need not wait there any longer
- * are woken, which can take several entries. So a client that has closed a channel finds no state that still waits for it.
+ * Holds the response to a command that closed channels, or gave them a buffer, until the engine has woken their
+ * waiters, which can take several entries. So a client that has closed a channel finds no state that still waits for
+ * it.
  */
 import type { Effect } from "../../select/outcome.js";
 import type { ChanId } from "../../select/types.js";
 import type { Time } from "../environment.js";
 
-interface Held {
-  /** The channels where some still wait. */
+interface HeldResponse {
+  /** The channels that still have waiters to wake. */
   readonly chans: Set<ChanId>;
-  readonly answer: () => void;
+  readonly respond: () => void;
 }
 
-/** The close is in the log: after this time the client is answered anyway. */
+/** The close is in the log already, so after this time the client gets its response anyway. */
 const heldMsMax = 5000;
 
 export class Wakings {
   readonly #time: Time;
-  readonly #held = new Set<Held>();
+  readonly #held = new Set<HeldResponse>();
 
   constructor(time: Time) {
     this.#time = time;
   }
 
-  /** Calls `answer` when the entry with these effects has woken everybody; mostly at once. */
+  /** Calls `respond` when the entry with these effects has woken all its waiters, which is usually at once. */
   hold(effects: readonly Effect[], respond: () => void): void {
     const chans = new Set(effects.flatMap((one) => (one.kind === "waking" && !one.over ? [one.chan] : [])));
     if (chans.size === 0) return respond();
-    const held = { chans, answer: respond };
+    const held = { chans, respond };
     this.#held.add(held);
     this.#time.after(heldMsMax, () => this.#release(held));
   }
@@ -40,7 +41,7 @@ export class Wakings {
     for (const held of this.#held) this.#release(held);
   }
 
-  #release(held: Held): void {
-    if (this.#held.delete(held)) held.answer();
+  #release(held: HeldResponse): void {
+    if (this.#held.delete(held)) held.respond();
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Ends the leases of a worker that has stopped sending pulses (docs/decisions/036-pulses.md).
+ * Ends the leases of a worker that has stopped sending heartbeats (docs/decisions/036-pulses.md).
  *
- * The node that got the last pulse watches the worker. It tells the others, which stop watching when they are told a second time.
+ * The node that got the last heartbeat watches the worker. It tells the others, which stop watching when they are told
+ * a second time.
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
 import { SlctError } from "../../protocol/errors.js";
@@ -26,21 +27,29 @@ export interface WorkerHeartbeatsOptions {
 
 interface Watch {
   readonly heartbeat: WorkerHeartbeat;
-  /** Pulses of the same name with other prefixes since its last one, by sender. The leases that they cover may be theirs. */
+  /**
+   * The heartbeats of the same name with other prefixes since this worker's last one, by sender. The leases that they
+   * cover may be theirs.
+   */
   readonly namesakes: Map<string, WorkerHeartbeat>;
-  /** Rounds since its last pulse. Unlike a clock, they stand still while this node is stalled. */
+  /** The rounds since the worker's last heartbeat. Unlike a clock, they stand still while this node is stalled. */
   rounds: number;
-  /** Another node has got one pulse since. That node may have read it late, and have given up its own watch for this one. */
+  /**
+   * Another node has got one heartbeat since. That node may have read it late, and have given up its own watch for this
+   * one.
+   */
   readonly isShared?: true;
-  /** The connection of its last pulse was closed. */
+  /** The connection of the worker's last heartbeat was closed. */
   hasHungUp?: true;
 }
 
 const roundMs = 250;
 const silentRounds = 3500 / roundMs;
-/** One that is alive may have lost its connection to a proxy. Its next pulse can be late by almost a second. */
+/**
+ * A worker that is alive may have lost its connection to a proxy. Its next heartbeat can be late by almost a second.
+ */
 const hungUpRounds = 2000 / roundMs;
-/** If a read takes longer, this node may be cut off, and the worker may send its pulses to another one. */
+/** If a read takes longer, this node may be cut off, and the worker may send its heartbeats to another one. */
 const freshMsMax = 1000;
 /** Workers that one node watches. */
 export const watchedMax = 10_000;
@@ -122,7 +131,7 @@ export class WorkerHeartbeats {
     const { store, time, fresh, submit } = this.#options;
     const askedMs = time.nowMs();
     await fresh();
-    if (time.nowMs() - askedMs > freshMsMax) throw new SlctError("timeout", "the leader answered late");
+    if (time.nowMs() - askedMs > freshMsMax) throw new SlctError("timeout", "the leader responded late");
     // A frozen worker still has a poll, which may get the state again. So it is watched until it holds nothing.
     const idle = new Set(silent);
     let cursor: string | undefined;

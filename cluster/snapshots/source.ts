@@ -89,7 +89,7 @@ export class SnapshotSource {
 
   /** Begins a transfer to `to`. @param wanted as in {@link Transfer} */
   begin(to: NodeId, wanted = false): void {
-    if (this.#closed || this.#goesOn(to, wanted)) return;
+    if (this.#closed || this.#continues(to, wanted)) return;
     if (this.#transfers.size >= transfersMax) return this.#fail(to, "there are too many transfers");
     const nowMs = this.#options.time.nowMs();
     const transfer: Transfer = {
@@ -111,7 +111,7 @@ export class SnapshotSource {
   }
 
   /** Raft asks once, so what it asks for must not get lost in a transfer that only the member asked for. */
-  #goesOn(to: NodeId, wanted: boolean): boolean {
+  #continues(to: NodeId, wanted: boolean): boolean {
     const transfer = this.#transfers.get(to);
     if (transfer === undefined || wanted || !transfer.wanted) return transfer !== undefined;
     // The member has all of this one, and needs more.
@@ -211,7 +211,7 @@ export class SnapshotSource {
     const beganMs = time.nowMs();
     try {
       for await (const piece of writeArchive(view, header(view), after)) {
-        if (transfer.stream !== stream) throw new Error("this transfer goes on elsewhere");
+        if (transfer.stream !== stream) throw new Error("this transfer continues elsewhere");
         transfer.activeMs = time.nowMs();
         transfer.bytes += piece.length;
         yield piece;

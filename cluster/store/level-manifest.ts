@@ -196,7 +196,8 @@ function fragmentsOf(edit: Buffer): Buffer {
     const data = edit.subarray(at, at + dataBytes);
     const fragment = Buffer.concat([Buffer.alloc(fragmentHeaderBytes), data]);
     fragment.writeUInt16LE(data.length, 4);
-    fragment[6] = isFirst ? (isLast ? full : first) : isLast ? last : middle;
+    if (isFirst) fragment[6] = isLast ? full : first;
+    else fragment[6] = isLast ? last : middle;
     fragment.writeUInt32LE(checksumOf(fragment, 6, fragment.length));
     fragments.push(fragment);
   }

@@ -177,7 +177,8 @@ const highUnits = /[\ud800-\uffff]/;
 
 /** Several times faster than {@link compareKeys}. */
 function compareUnits(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  if (a < b) return -1;
+  return a > b ? 1 : 0;
 }
 
 function merge(a: readonly string[], b: readonly string[], compare: Compare): string[] {

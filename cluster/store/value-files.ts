@@ -147,7 +147,8 @@ export class ValueFiles {
     const pending = this.#pending;
     const bytes = this.#pendingBytes;
     if (active === undefined) return;
-    [this.#pending, this.#pendingBytes] = [[], 0];
+    this.#pending = [];
+    this.#pendingBytes = 0;
     if (pending.length > 0) await writeAll(active.fd, pending, active.bytes - bytes);
     this.#account(active.file).bytes += bytes;
     if (active.bytes >= this.#fileBytesMax) await this.#end();

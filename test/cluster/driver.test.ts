@@ -198,7 +198,7 @@ it.each([true, false])(
   },
 );
 
-it("L5 a cluster of one answers only after its write", async () => {
+it("L5 a cluster of one responds only after its write", async () => {
   const { log, writes, nextWrite, propose, progress, seen } = await open();
   log.slow = true;
   const began = nextWrite();

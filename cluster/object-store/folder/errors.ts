@@ -7,7 +7,7 @@ type Meaning = readonly [kind: StoreErrorKind, text: string];
 
 const noRight: Meaning = ["denied", "this user has no permission. Check the owner and the mode of the folder"];
 const isFile: Meaning = ["refused", "a file is where a folder must be. Choose another folder, or remove the file"];
-const isGone: Meaning = ["unreachable", "the disk or the network file system does not answer. Check the mount"];
+const isGone: Meaning = ["unreachable", "the disk or the network file system does not respond. Check the mount"];
 
 const meanings: Readonly<Record<string, Meaning>> = {
   ENOSPC: ["full", "the disk is full. Free some space"],

@@ -10,7 +10,7 @@ import { listFiles, listFolders } from "./listing.js";
 import { isReserved } from "./names.js";
 import { writeDurably } from "./writing.js";
 
-/** @param root is absolute, and need not exist */
+/** @param root an absolute path, which need not exist */
 export function openFolder({ root, url }: { readonly root: string; readonly url: string }): ObjectStore {
   async function atPath<T>(
     verb: string,

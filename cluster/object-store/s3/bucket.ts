@@ -53,7 +53,7 @@ function readStored({ headers, body }: Incoming) {
 }
 
 function readObject({ headers, body }: Incoming) {
-  // SeaweedFS answers for a folder as if it were an empty object, but with an empty ETag.
+  // SeaweedFS responds for a folder as if it were an empty object, but with an empty ETag.
   if (body.length === 0 && headers.etag === '""') return nothing;
   const isWebPage = headers["content-type"]?.startsWith("text/html") && headers["x-amz-request-id"] === undefined;
   return isWebPage ? undefined : { value: new Uint8Array(body.buffer, body.byteOffset, body.length) };

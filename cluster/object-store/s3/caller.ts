@@ -27,11 +27,11 @@ export interface Call<T> {
   /** The beginning of an error's message. */
   readonly failed: string;
   readonly method: "GET" | "PUT" | "DELETE";
-  /** Includes the prefix. It is empty for the bucket itself. */
+  /** The key with its prefix. It is empty for the bucket itself. */
   readonly key: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
-  /** In place of `body`. */
+  /** A stream to send instead of `body`. */
   readonly upload?: Upload;
   /** The response has `chunks`. Such a call, like one with `upload`, makes no pauses: its caller repeats it. */
   readonly isDownload?: true;
@@ -47,7 +47,7 @@ export type Send = <T>(call: Call<T>) => Promise<T>;
 type Outcome<T> = { readonly value: T } | { readonly failure: Failure; readonly retryAfterMs?: number };
 
 export class Caller {
-  /** Its region changes when the store names another. */
+  /** The region in this address changes when the store names another one. */
   #address: Address;
   readonly #credentials: CredentialSource;
   readonly #limits: Limits;

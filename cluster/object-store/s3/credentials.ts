@@ -31,7 +31,7 @@ export function credentialSource(env: Environment, limits: { readonly credential
         provider ??= loadProvider();
         return await within(provider.then(provide), limits.credentialsMsMax, signal);
       } catch (error) {
-        // A provider that hangs would make all later calls wait for the same answer.
+        // A provider that hangs would make all later calls wait for the same result.
         provider = undefined;
         throw error;
       }
@@ -84,7 +84,7 @@ async function provide(provider: () => Promise<Credentials>): Promise<Credential
   }
 }
 
-/** The provider takes neither a time limit nor a signal. */
+/** Stops waiting for the provider, which itself takes neither a time limit nor a signal. */
 async function within<T>(work: Promise<T>, waitMsMax: number, signal: AbortSignal | undefined): Promise<T> {
   let giveUp = () => {};
   const late = new Promise<never>((_, reject) => {

@@ -1,8 +1,8 @@
 /**
  * Sends one HTTP request and reads the whole response, within limits.
  *
- * It does not use `fetch`, which cannot tell a slow transfer from a silent server, and unpacks objects that are marked
- * as gzip.
+ * This file does not use `fetch`, which cannot tell a slow transfer from a silent server, and which unpacks objects
+ * that are marked as gzip.
  */
 import * as http from "node:http";
 import * as https from "node:https";
@@ -18,7 +18,7 @@ export interface Incoming {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: Buffer;
-  /** In place of the body, if that was asked for as a stream. */
+  /** The body as a stream, if the caller asked for that. */
   readonly chunks?: AsyncIterable<Uint8Array>;
 }
 

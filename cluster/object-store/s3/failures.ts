@@ -10,7 +10,7 @@ import { textOf } from "./xml.js";
 
 export interface Failure {
   readonly kind: StoreErrorKind;
-  /** The cause and what to do. It follows a colon. */
+  /** The cause and what to do. In the message, this follows a colon. */
   readonly text: string;
   /** What the server or the system said. It may repeat a secret. */
   readonly detail: string;
@@ -44,7 +44,7 @@ const denied: Meaning = {
   kind: "denied",
   text: "access is denied. Check that the bucket exists, and that the credentials may list it, and get, put and delete objects under this prefix",
 };
-const notS3: Meaning = { kind: "refused", text: "the endpoint does not answer as S3 does. Check its host and port" };
+const notS3: Meaning = { kind: "refused", text: "the endpoint does not respond as S3 does. Check its host and port" };
 
 const byCode = new Map<string, Meaning>(
   Object.entries({
@@ -148,6 +148,6 @@ export function failureOfConnection(error: unknown, { origin }: URL): Failure {
     const text = `the certificate of ${origin} is not trusted. Check the endpoint, or name its authority in NODE_EXTRA_CA_CERTS`;
     return { kind: "refused", text, detail };
   }
-  const text = `${origin} does not answer. Check the endpoint and the network`;
+  const text = `${origin} does not respond. Check the endpoint and the network`;
   return { kind: "unreachable", text, detail, isPassing: true };
 }

@@ -1,7 +1,7 @@
 /**
  * Lists a bucket page by page, with ListObjectsV2.
  *
- * It checks each key against the range, because the caller may delete what is listed. SeaweedFS ignores the prefix if
+ * Each key is checked against the range, because the caller may delete what is listed. SeaweedFS ignores the prefix if
  * `start-after` is outside of it.
  */
 import { canBeginKey, compareKeys, flawOf, isInRange, reachesRange, type Range } from "../keys.js";

@@ -8,7 +8,7 @@ import { AwsV4Signer } from "aws4fetch";
 import type { Credentials } from "./credentials.js";
 import type { Outgoing } from "./exchange.js";
 
-/** A node must answer its peers while it hashes a large object. */
+/** A node must respond to its peers while it hashes a large object, so it hashes only this many bytes at a time. */
 const bytesPerTurnMax = 1024 * 1024;
 
 /** Some servers check only the MD5, and a bucket with Object Lock demands it. */

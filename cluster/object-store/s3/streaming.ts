@@ -8,7 +8,7 @@ import type { Upload } from "../store.js";
 import { continueMsMax, errorWithCode, readWhole, requestOf } from "./exchange.js";
 import type { ExchangeLimits, Incoming, Outgoing } from "./exchange.js";
 
-/** It asks before it sends, so that a refusal leaves the chunks unread. @throws as `exchange` */
+/** The request asks before it sends, so that a refusal leaves the chunks unread. @throws as `exchange` */
 export async function sendStream(
   outgoing: Outgoing,
   { bytes, chunks }: Upload,
@@ -16,10 +16,10 @@ export async function sendStream(
   signal: AbortSignal | undefined,
 ): Promise<Incoming> {
   const request = requestOf(outgoing, { "content-length": bytes, expect: "100-continue" }, { signal });
-  const responded = responseTo(request);
+  const arrival = responseTo(request);
   let hasResponse = false;
-  responded.then(() => (hasResponse = true)).catch(() => undefined);
-  const until = (event: string) => inTime(Promise.race([once(request, event), responded]), limits);
+  arrival.then(() => (hasResponse = true)).catch(() => undefined);
+  const until = (event: string) => inTime(Promise.race([once(request, event), arrival]), limits);
   const unasked = setTimeout(() => request.emit("continue"), continueMsMax);
   try {
     await until("continue");
@@ -28,7 +28,7 @@ export async function sendStream(
       if (hasResponse) break;
     }
     if (!hasResponse) request.end();
-    return await inTime(readWhole(await inTime(responded, limits), limits), limits);
+    return await inTime(readWhole(await inTime(arrival, limits), limits), limits);
   } finally {
     clearTimeout(unasked);
     request.destroy();

@@ -56,7 +56,7 @@ describe("one call", () => {
       "",
       { kind: "failed", error: "answered 308: redirects are not followed", unreachable: false },
     ],
-    [400, {}, "secret of the answer", { kind: "failed", error: "answered 400", unreachable: false }],
+    [400, {}, "secret of the response", { kind: "failed", error: "answered 400", unreachable: false }],
     [404, {}, "", { kind: "failed", error: "answered 404", unreachable: false }],
     [
       500,
@@ -71,7 +71,7 @@ describe("one call", () => {
       { kind: "failed", error: "answered 429", unreachable: false, retryAfterMs: 2000 },
     ],
     [503, { "retry-after": "x" }, "", { kind: "failed", error: "answered 503", unreachable: false }],
-  ])("answered with %d %j", async (status, headers, body, expected) => {
+  ])("the response is %d %j", async (status, headers, body, expected) => {
     const receiver = await receive((_, response) => response.writeHead(status, headers).end(body));
     expect(await call(createCaller(), receiver.url)).toEqual(expected);
     expect(receiver.calls).toHaveLength(1);
@@ -99,7 +99,7 @@ describe("one call", () => {
     expect(await send(1001, false)).toEqual(tooLarge);
   });
 
-  it("stops an endless answer", async () => {
+  it("stops an endless response", async () => {
     let closed: Promise<unknown> | undefined;
     const result = await responded((_, response, socket) => {
       closed = once(socket, "close");
@@ -112,7 +112,7 @@ describe("one call", () => {
     await closed;
   });
 
-  it("stops a slow answer at the deadline", async () => {
+  it("stops a slow response at the deadline", async () => {
     const result = await responded(
       (_, response, socket) => {
         const drip = setInterval(() => response.write("1"), 5);

@@ -19,16 +19,16 @@ function open(names: readonly string[], slots = 8) {
   const time = new ManualTime();
   let proposer = "";
   const nodes = names.map((self) => {
-    const calls: { readonly handOut: StateDelivery; readonly place: ReceiverSlot }[] = [];
+    const calls: { readonly delivery: StateDelivery; readonly slot: ReceiverSlot }[] = [];
     const now = () => time.nowMs();
     const receivers = new Receivers({ slots, firstMs: 1000, maxMs: 1000, factor: 1, random: () => 0.5 });
     const submit = (command: Command) => {
       proposer = self;
       return engine.submit(command);
     };
-    const call = (delivery: StateDelivery, place: ReceiverSlot) => void calls.push({ handOut: delivery, place });
+    const call = (delivery: StateDelivery, slot: ReceiverSlot) => void calls.push({ delivery, slot });
     const claims = new Claims({ self, receivers, leaseMs: 30_000, submit, call, now, time });
-    return { self, calls, receivers, claims, ids: () => calls.map(({ handOut: delivery }) => delivery.state.id) };
+    return { self, calls, receivers, claims, ids: () => calls.map(({ delivery }) => delivery.state.id) };
   });
   engine.listen(({ effects, outcome }, { command }) => {
     for (const { claims } of nodes) {
@@ -90,7 +90,7 @@ it("when a receiver asks for a pause, its other states wait for the end of it", 
   await time.pass(0);
   expect(node.ids()).toEqual(["a"]);
   const [first] = node.calls;
-  if (first) node.receivers.ended(first.place, { pauseMs: 5000 }, time.nowMs());
+  if (first) node.receivers.ended(first.slot, { pauseMs: 5000 }, time.nowMs());
   node.claims.pump();
   await time.pass(4999);
   expect(node.ids()).toEqual(["a"]);
@@ -105,9 +105,9 @@ it("states of a host that cannot be reached say so, many in one entry; one at a 
   for (let n = 0; n < 300; n++) await engine.submit(put(`s${n}`, "http://down/"));
   for (let n = 0; n < 5; n++) {
     await time.pass(0);
-    const { handOut: delivery, place } = node.calls[n] ?? {};
-    if (place === undefined || delivery === undefined) break;
-    node.receivers.ended(place, { error: "connection refused" }, time.nowMs());
+    const { delivery, slot } = node.calls[n] ?? {};
+    if (slot === undefined || delivery === undefined) break;
+    node.receivers.ended(slot, { error: "connection refused" }, time.nowMs());
     const { id, lock } = delivery.state;
     const failed = { kind: "callbackFailed", error: "connection refused", delayMs: 60_000, pause: false } as const;
     await engine.submit({ ...failed, id, lock: lock?.token ?? "" });
@@ -145,10 +145,10 @@ it("a state is taken again with its commit, unless others wait for its receiver 
   await time.pass(0);
   const [first] = node.calls;
   if (first === undefined) return;
-  const { state } = first.handOut;
-  node.receivers.ended(first.place, "reached", 0);
+  const { state } = first.delivery;
+  node.receivers.ended(first.slot, "reached", 0);
   expect(node.claims.reserve(state)).toBe(true);
-  node.claims.onClaimed(["a"], [first.handOut]);
+  node.claims.onClaimed(["a"], [first.delivery]);
   expect(node.ids()).toEqual(["a", "a"]);
   for (let n = 0; n < 5; n++) await engine.submit(put(`s${n}`, "http://x/"));
   await time.pass(0);

@@ -159,7 +159,7 @@ describe("the result of a call", () => {
 
   it.each<[string, leftMs: number, CallbackEnd, Command[]]>([
     ["is over is not called", 0, "lost", []],
-    ["ends soon is given back", 100, "givenBack", [{ kind: "unlock", id: "a", lock: "lock-a", delayMs: 0 }]],
+    ["ends soon is released", 100, "givenBack", [{ kind: "unlock", id: "a", lock: "lock-a", delayMs: 0 }]],
     ["is fresh is called", 59_000, "put", [put("a", "{}")]],
   ])("a state whose lease %s, and its place is free again", async (_, leftMs, end, commands) => {
     const receiver = await receive((_, response) => response.end("{}"));
@@ -235,7 +235,7 @@ describe("a host counts as down", () => {
 });
 
 describe("close", () => {
-  const givenBack = (id: string): Command => ({ kind: "unlock", id, lock: `lock-${id}`, delayMs: 0 });
+  const released = (id: string): Command => ({ kind: "unlock", id, lock: `lock-${id}`, delayMs: 0 });
 
   it("waits for a call that is about to end, and releases a state that is claimed later", async () => {
     const responses: (() => void)[] = [];
@@ -247,7 +247,7 @@ describe("close", () => {
     fixture.call(deliver("b", slow.url));
     responses.shift()?.();
     await closed;
-    expect(fixture.proposed).toEqual([givenBack("b"), put("a", "{}")]);
+    expect(fixture.proposed).toEqual([released("b"), put("a", "{}")]);
     expect(slow.calls).toHaveLength(1);
   });
 
@@ -257,7 +257,7 @@ describe("close", () => {
     fixture.call(deliver("a", hung.url));
     await hung.until(1);
     await fixture.dispatcher.close();
-    expect(fixture.proposed).toEqual([givenBack("a")]);
+    expect(fixture.proposed).toEqual([released("a")]);
     expect(fixture.ends).toEqual(["givenBack"]);
   });
 });

@@ -8,7 +8,7 @@ afterEach(() => {
   for (const socket of sockets.splice(0)) socket.close();
 });
 
-/** A name server that knows some addresses; without a list it never answers. */
+/** A name server that knows some addresses; without a list it never responds. */
 async function nameServer(addresses?: { readonly A?: readonly string[]; readonly AAAA?: readonly string[] }) {
   const asked: string[] = [];
   const socket = createSocket("udp4");

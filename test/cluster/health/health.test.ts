@@ -160,7 +160,7 @@ it("a node that everybody in the network may use raises an alarm", async () => {
   expect(kinds()).toEqual(["open"]);
 });
 
-it("other tokens at a member that answers are an alarm after ten seconds; a member without tokens is none", async () => {
+it("other tokens at a member that responds are an alarm after ten seconds; a member without tokens is none", async () => {
   const { time, health, kinds } = open({ others: ["n2"] });
   const hear = async (seconds: number, tokens?: string) => {
     for (let n = 0; n < seconds; n++) {

@@ -50,7 +50,7 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
     },
     onError: (message) => errors.push(message),
   });
-  /** Time passes for the leader, its followers answering or not. */
+  /** Time passes for the leader, its followers responding or not. */
   const pass = async (ms: number) => {
     for (let at = 0; at < ms; at += 100) {
       vi.advanceTimersByTime(100);
@@ -200,7 +200,7 @@ describe("a learner", () => {
 });
 
 describe("a leader whose disk is nearly full", () => {
-  it("lets a member lead that answers and has room", async () => {
+  it("lets a member lead that responds and has room", async () => {
     const { mesh, duties, low, pass } = open();
     mesh.elect("n1");
     duties.onTerm(1);

@@ -33,7 +33,7 @@ describe("other data", () => {
     expect(other.alarmOf(memberOf("learner"))?.about).toContain("--join");
   });
 
-  test("of a voter that had another directory here counts while it answers", () => {
+  test("of a voter that had another directory here counts while it responds", () => {
     const { other, world, start } = open();
     other.onResponse("met");
     expect([other.conflicts.length, start().conflicts.length]).toEqual([1, 0]);
@@ -45,7 +45,7 @@ describe("other data", () => {
     const { other, world, instances, start } = open();
     other.onResponse("unmet");
     world.nowMs += responseMsMax;
-    expect([other.conflicts.length, start().conflicts.length, other.answers("unmet")]).toEqual([1, 1, false]);
+    expect([other.conflicts.length, start().conflicts.length, other.responds("unmet")]).toEqual([1, 1, false]);
     if (end === "joins") instances.meet("unmet", "instance-2");
     else world.members = world.members.filter(({ id }) => id !== "unmet");
     expect([other.conflicts, start().conflicts]).toEqual([[], []]);

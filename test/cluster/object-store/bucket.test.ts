@@ -84,7 +84,7 @@ describe("retries", () => {
   test("a closed port is named", async () => {
     const { store, server, endpoint } = await scripted([]);
     await once(server.close(), "close");
-    await expect(store.get("k")).rejects.toMatchObject(error("unreachable", `${endpoint} does not answer`));
+    await expect(store.get("k")).rejects.toMatchObject(error("unreachable", `${endpoint} does not respond`));
   });
 
   test.for<[string, Script]>([
@@ -140,7 +140,7 @@ describe("refusals", () => {
     expect(requests).toEqual([]);
   });
 
-  test.for([200, 404])("a web server that answers %i is no store", async (status) => {
+  test.for([200, 404])("a web server that responds with %i is no store", async (status) => {
     const { store } = await scripted([respond(status, "<html></html>", { "content-type": "text/html", etag: '"1"' })]);
     const results = await Promise.allSettled([
       store.put("k", bytesOf("v")),
@@ -148,13 +148,13 @@ describe("refusals", () => {
       store.delete("k"),
       keysIn(store),
     ]);
-    const reason = error("refused", "does not answer as S3 does");
+    const reason = error("refused", "does not respond as S3 does");
     expect(results).toMatchObject([{ reason }, { reason }, { reason }, { reason }]);
   });
 
   test("another protocol, a wrong scheme and a huge response are named", async () => {
     const other = await scripted([(_, request) => request.socket.end("SSH-2.0\r\n")]);
-    await expect(other.store.get("k")).rejects.toMatchObject(error("refused", "does not answer as S3 does"));
+    await expect(other.store.get("k")).rejects.toMatchObject(error("refused", "does not respond as S3 does"));
     const secure = bucketAt(other.endpoint.replace("http", "https"));
     await expect(secure.get("k")).rejects.toMatchObject(error("refused", "does not speak TLS"));
     const huge = await scripted([respond(200, "12345")], { responseBytesMax: 4 });

@@ -173,7 +173,7 @@ test.each<[string, ClusterMark, ClusterMark, boolean]>([
   expect(rule.refusalOf(greetingOf("b", { mark: theirs }))).toBe(isOne ? undefined : "other data");
 });
 
-test("only the node that was dialed answers that it has other data", () => {
+test("only the node that was dialed responds that it has other data", () => {
   const rule = ruleOf(["a", "b"], [], { ...own, seed: "1" });
   expect(rule.refusalOf(greetingOf("b", { to: "c", mark: { ...own, seed: "2" } }))).toBe("other node");
 });

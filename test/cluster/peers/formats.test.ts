@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import type { Frame } from "../../../cluster/links.js";
 import { decodeFrame } from "../../../cluster/peers/frame-decoder.js";
-import { checksumBytes, encodeFrame, inFormats, lengthBytes } from "../../../cluster/peers/frame-encoder.js";
+import { inFormats } from "../../../cluster/peers/earlier/formats.js";
+import { checksumBytes, encodeFrame, lengthBytes } from "../../../cluster/peers/frame-encoder.js";
 
 const frame: Frame = {
   kind: "status",

@@ -65,7 +65,7 @@ describe("decodeFrame refuses", () => {
     ["an unknown alarm", statusWith(18, [99, 1, "x"])],
     ["negative free space", statusWith(17, -1)],
     ["an unknown request", raw([4, 1, 4, "a", "", ""])],
-    ["an answer with an unknown code", raw([5, 1, false, 9, "no"])],
+    ["a response with an unknown code", raw([5, 1, false, 9, "no"])],
     ["an unknown role", statusWith(3, 4)],
   ])("%s", (_, bytes) => {
     expect(() => decodeFrame(bytes)).toThrow(FrameError);

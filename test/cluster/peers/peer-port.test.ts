@@ -52,7 +52,7 @@ describe("the peer port", () => {
     [400, "no HTTP at all", "\x16\x03\x01\x02\x00\x01\x00"],
     [400, "a frame", Buffer.concat(encodeFrame(heartbeat("b", "a")).pieces).toString("latin1")],
     [431, "20 KB of headers", head(hello({ filler: "x".repeat(20_000) }))],
-  ])("answers %d to %s, reads nothing more and closes", async (status, _, bytes) => {
+  ])("responds with %d to %s, reads nothing more and closes", async (status, _, bytes) => {
     const a = await alone();
     const frame = Buffer.concat(encodeFrame(heartbeat("b", "a")).pieces);
     const { answer: response, socket } = await exchange(
@@ -91,7 +91,7 @@ describe("the peer port", () => {
     await dial(a.peers.port, hello());
   });
 
-  it("answers an ordinary HTTP client with 4xx", async () => {
+  it("responds to an ordinary HTTP client with 4xx", async () => {
     const a = await alone();
     const sent = request({ port: a.peers.port, host: "127.0.0.1", method: "PUT", path: "/state/x" });
     sent.end(JSON.stringify({ Data: 1 }));
@@ -121,7 +121,7 @@ describe("the peer port", () => {
     expect(a.events.filter(({ kind }) => kind === "badFrame")).toHaveLength(1);
   });
 
-  it("answers pings, and drops a link that is silent", async () => {
+  it("responds to pings, and drops a link that is silent", async () => {
     const a = await alone();
     const socket = await dial(a.peers.port, hello());
     socket.write(Buffer.alloc(4));

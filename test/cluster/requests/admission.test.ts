@@ -14,8 +14,8 @@ const recv = { op: "recv", chan: "c" } as const;
 /** Each command with the restrictions that still admit it. */
 const rows: readonly (readonly [what: string, command: Command, admitted: readonly Restriction[]])[] = [
   ["a create", put, []],
-  ["a create by a put-back", { ...put, lock: "l", spawn: [{ id: "b", selects: [] }] }, []],
-  ["a put-back", { ...put, lock: "l" }, ["growth"]],
+  ["a create by a commit", { ...put, lock: "l", spawn: [{ id: "b", selects: [] }] }, []],
+  ["a commit", { ...put, lock: "l" }, ["growth"]],
   ["a PATCH", { ...patch, lock: "l" }, ["growth"]],
   ["a PATCH without a lock", patch, []],
   ["a send", { ...select, cases: [send] }, []],
@@ -28,7 +28,7 @@ const rows: readonly (readonly [what: string, command: Command, admitted: readon
   ["a resume", { kind: "resume", id: "a" }, ["growth"]],
   ["a delete", { kind: "delete", id: "a", force: true }, ["growth", "most"]],
   ["the removal of a channel", { kind: "drop", chan: "c" }, ["growth", "most"]],
-  ["a lease given back", { kind: "unlock", id: "a", lock: "l", delayMs: 0 }, ["growth", "most"]],
+  ["a lease released", { kind: "unlock", id: "a", lock: "l", delayMs: 0 }, ["growth", "most"]],
   ["a pause", { kind: "pause", id: "a", reason: "r" }, ["growth", "most"]],
   [
     "a failed callback",

@@ -35,7 +35,7 @@ function open(limits: { proposalsMax?: number; proposalBytesMax?: number } = {})
 const sum = (batch: readonly Forward[]) => batch.reduce((bytes, { data }) => bytes + data.length, 0);
 const committed: Committed = { index: 7, outcome: { ok: true, answer: { kind: "done" } } };
 
-it("answers no_leader for proposals that were never sent, and timeout for the others", async () => {
+it("returns no_leader for proposals that were never sent, and timeout for the others", async () => {
   const { proposals } = open();
   const sent = codeOf(proposals.submit(named("a"), led));
   proposals.pump(led);
@@ -49,7 +49,7 @@ it("answers no_leader for proposals that were never sent, and timeout for the ot
   expect([await sent, await unsent]).toEqual(["timeout", "no_leader"]);
 });
 
-it("answers timeout for a proposal that waits to be sent again", async () => {
+it("returns timeout for a proposal that waits to be sent again", async () => {
   const { proposals, batches } = open();
   const a = codeOf(proposals.submit(named("a"), led));
   proposals.pump(led);

@@ -53,7 +53,7 @@ describe("reads with real Raft cores", () => {
     expect(n2.applied).toContain("a");
   });
 
-  it("are not answered by a leader that was replaced", async () => {
+  it("are not served by a leader that was replaced", async () => {
     const mesh = new Mesh(["n1", "n2", "n3"]);
     mesh.elect("n1");
     const n1 = mesh.node("n1");

@@ -49,7 +49,7 @@ class World {
     this.engine.nowMs += ms;
   }
 
-  pulse(prefix = "order/"): void {
+  heartbeat(prefix = "order/"): void {
     this.inspector.onWorkerHeartbeats([{ worker: "w", prefixes: [prefix] }]);
   }
 
@@ -79,12 +79,12 @@ const steps = {
   parks: (world: World) => world.poll(),
   asks: (world: World) => world.poll({ park: false }),
   leaves: (world: World) => world.withdraw(),
-  pulses: (world: World) => world.pulse(),
+  beats: (world: World) => world.heartbeat(),
   run: (world: World) => world.start("order/1"),
   end: (world: World) => world.apply({ kind: "delete", id: "order/1", force: true }),
   forget: (world: World) => world.apply({ kind: "forget", node: "n1", epoch: 2 }),
   // A worker of another team has the same name.
-  otherPulses: (world: World) => world.pulse("mail/"),
+  otherBeats: (world: World) => world.heartbeat("mail/"),
   otherRuns: (world: World) => (world.start("mail/1"), world.poll({ prefix: "mail/" })),
   otherEnds: (world: World) => world.apply({ kind: "delete", id: "mail/1", force: true }),
   restart: (world: World) => world.restart(),
@@ -108,23 +108,23 @@ describe("workers", () => {
     ["parks run long", "active"],
     ["run asks long end", "active"],
     ["parks run end quiet", "gone"],
-    ["asks pulses minute pulses long pulses", "active"],
+    ["asks beats minute beats long beats", "active"],
     // It is frozen or dead.
-    ["parks pulses quiet", "gone"],
-    ["parks run pulses quiet", "gone"],
-    ["parks pulses leaves long", "forgotten"],
+    ["parks beats quiet", "gone"],
+    ["parks run beats quiet", "gone"],
+    ["parks beats leaves long", "forgotten"],
     // Only its worker heartbeats have failed.
-    ["pulses quiet parks quiet", "active"],
-    ["pulses", "forgotten"],
+    ["beats quiet parks quiet", "active"],
+    ["beats", "forgotten"],
     ["parks restart quiet", "active"],
     ["parks run restart long", "active"],
     ["asks restart", "forgotten"],
-    ["parks pulses quiet otherPulses", "gone"],
-    ["parks pulses quiet otherRuns", "gone"],
-    ["parks otherPulses quiet", "active"],
+    ["parks beats quiet otherBeats", "gone"],
+    ["parks beats quiet otherRuns", "gone"],
+    ["parks otherBeats quiet", "active"],
     ["asks otherRuns quiet", "gone"],
     ["asks otherRuns quiet otherEnds", "gone"],
-    ["asks otherPulses long otherPulses", "forgotten"],
+    ["asks otherBeats long otherBeats", "forgotten"],
   ])("%s: %s", async (story, expected) => {
     const world = new World();
     for (const step of story.split(" ")) steps[step as keyof typeof steps](world);

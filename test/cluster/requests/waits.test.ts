@@ -49,7 +49,7 @@ describe("a wait", () => {
     expect(await kindOf(response)).toBe("handOuts");
   });
 
-  it("is not answered with a state whose lease is over because this process was stopped", async () => {
+  it("does not return a state whose lease is over because this process was stopped", async () => {
     const { engine, waits } = openWaits();
     const parked = waits.submit(poll, { waitMs: 60_000, signal: never });
     await settled();
@@ -274,8 +274,8 @@ describe("a node that was forgotten", () => {
 
 describe("deliveries to an earlier run of the node", () => {
   it.each([
-    ["stay if they are replayed, because they may have been answered", 100, "running"],
-    ["are given back if they are new", 0, "pending"],
+    ["stay if they are replayed, because they may have been delivered", 100, "running"],
+    ["are released if they are new", 0, "pending"],
   ])("%s", async (_, replayedTo, status) => {
     const engine = new Engine();
     await engine.submit(poll({ node: "n1", epoch: 1, seq: 1 }));

@@ -45,11 +45,11 @@ function open(version = newestVersion, first = w) {
     return ids.filter((id) => ((engine.get(keys.state(id)) as State).lock?.untilMs ?? 0) <= engine.nowMs);
   };
   workerHeartbeats.hear(first);
-  return { engine, pulses: workerHeartbeats, world, hold, after };
+  return { engine, workerHeartbeats, world, hold, after };
 }
 
 test("a worker loses its leases 3.5 s after its last worker heartbeat", async () => {
-  const { pulses: workerHeartbeats, world, after } = open();
+  const { workerHeartbeats, world, after } = open();
   expect(await after(3000)).toEqual([]);
   workerHeartbeats.hear(w);
   expect(await after(3200)).toEqual([]);
@@ -58,7 +58,7 @@ test("a worker loses its leases 3.5 s after its last worker heartbeat", async ()
 });
 
 test("or 2 s after it, if the connection of that worker heartbeat was closed", async () => {
-  const { pulses: workerHeartbeats, after } = open();
+  const { workerHeartbeats, after } = open();
   expect(await after(500)).toEqual([]);
   workerHeartbeats.onHangUp(w);
   expect(await after(1200)).toEqual([]);
@@ -66,17 +66,17 @@ test("or 2 s after it, if the connection of that worker heartbeat was closed", a
 });
 
 test.each<[string, (workerHeartbeats: WorkerHeartbeats) => unknown]>([
-  ["a pulse after it", (workerHeartbeats) => (workerHeartbeats.onHangUp(w), workerHeartbeats.hear(w))],
+  ["a heartbeat after it", (workerHeartbeats) => (workerHeartbeats.onHangUp(w), workerHeartbeats.hear(w))],
   [
-    "a pulse elsewhere after it",
+    "a heartbeat elsewhere after it",
     (workerHeartbeats) => (workerHeartbeats.onHangUp(w), workerHeartbeats.onHeardElsewhere([w])),
   ],
   [
-    "a pulse elsewhere before it",
+    "a heartbeat elsewhere before it",
     (workerHeartbeats) => (workerHeartbeats.onHeardElsewhere([w]), workerHeartbeats.onHangUp(w)),
   ],
 ])("a closed connection means nothing with %s", async (_, happen) => {
-  const { pulses: workerHeartbeats, after } = open();
+  const { workerHeartbeats, after } = open();
   happen(workerHeartbeats);
   expect(await after(3200)).toEqual([]);
 });
@@ -103,14 +103,14 @@ describe.for<[string, (workerHeartbeats: WorkerHeartbeats, workerHeartbeat: Work
     ["keep their own when a worker with a wider token dies", w, ofA, ["b/1"]],
     ["keep all that they may hold", ofB, w, []],
   ])("%s", async ([, dead, alive, ended]) => {
-    const { pulses: workerHeartbeats, after } = open(newestVersion, dead);
+    const { workerHeartbeats, after } = open(newestVersion, dead);
     for (let seconds = 0; seconds < 6; seconds++) await after(1000).then(() => hear(workerHeartbeats, alive));
     expect(await after(0)).toEqual(ended);
   });
 });
 
 test("a closed connection counts only for the token of its worker heartbeats", async () => {
-  const { pulses: workerHeartbeats, after } = open(newestVersion, ofB);
+  const { workerHeartbeats, after } = open(newestVersion, ofB);
   workerHeartbeats.hear(ofA);
   workerHeartbeats.onHangUp(ofA);
   expect(await after(2500)).toEqual(["a/1"]);
@@ -118,11 +118,11 @@ test("a closed connection counts only for the token of its worker heartbeats", a
 
 test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
   [
-    "its pulses go to another node",
-    ({ pulses: workerHeartbeats }) => [1, 2].forEach(() => workerHeartbeats.onHeardElsewhere([w])),
+    "its heartbeats go to another node",
+    ({ workerHeartbeats }) => [1, 2].forEach(() => workerHeartbeats.onHeardElsewhere([w])),
   ],
-  ["this node stops", ({ pulses: workerHeartbeats }) => workerHeartbeats.close()],
-  ["the leader answers late", ({ world }) => (world.readMs = 1500)],
+  ["this node stops", ({ workerHeartbeats }) => workerHeartbeats.close()],
+  ["the leader responds late", ({ world }) => (world.readMs = 1500)],
 ])("it keeps them if %s", async (_, happen) => {
   const opened = open();
   happen(opened);
@@ -130,7 +130,7 @@ test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
 });
 
 test("a single worker heartbeat at another node, which may be a late one, does not end the watch", async () => {
-  const { pulses: workerHeartbeats, after } = open();
+  const { workerHeartbeats, after } = open();
   await after(1000);
   workerHeartbeats.onHeardElsewhere([w]);
   expect([await after(3200), await after(300)]).toEqual([[], ["a/1", "b/1"]]);
@@ -156,7 +156,7 @@ test("under cluster version 1 no frame is sent", async () => {
 });
 
 test("workers beyond the limit are refused until silent ones are forgotten", async () => {
-  const { pulses: workerHeartbeats, after } = open();
+  const { workerHeartbeats, after } = open();
   for (let n = 1; n < watchedMax; n++) workerHeartbeats.hear({ ...w, worker: `w${n}` });
   workerHeartbeats.hear(w);
   expect(() => workerHeartbeats.hear({ ...w, worker: "new" })).toThrow(/watches 10000 workers/);

@@ -44,7 +44,7 @@ test("a file has its value behind the records", async () => {
   expect([values?.archiveBytes, String(found && (await buffer(found.chunks)))]).toEqual(["records".length, '"large"']);
 });
 
-test("a directory on another machine is a copy if the node of the claim answers", async () => {
+test("a directory on another machine is a copy if the node of the claim responds", async () => {
   const folder = await openFolder();
   const place = { host: "two", path: "/var/lib/slct", inode: "18", hasTwinAt: () => false };
   const original = setInterval(

@@ -36,7 +36,7 @@ function failWrite(files: MemoryFiles, failing: number): () => Stale | undefined
 }
 
 test.each([{ script: runScript }, { script: runCompactions }])(
-  "what is read back after a failed write is on disk before the node answers for it ($script.name)",
+  "what is read back after a failed write is on disk before the node acknowledges it ($script.name)",
   async ({ script }) => {
     for (let failing = 1; ; failing++) {
       const files = new MemoryFiles();
