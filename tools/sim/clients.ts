@@ -35,7 +35,7 @@ export interface Service {
 }
 
 /** How a request ended, as far as the client knows. */
-type End = "answered" | "refused" | "unknown";
+type End = "responded" | "refused" | "unknown";
 
 interface Request {
   readonly number: number;
@@ -117,7 +117,7 @@ export class Clients {
     const { loop, config } = this.#service;
     const { random, command, tries } = request;
     this.#send(request, (end) => {
-      const again = end !== "answered" && config.retries && isRepeatable(command) && tries < triesMax;
+      const again = end !== "responded" && config.retries && isRepeatable(command) && tries < triesMax;
       if (!again || this.#stopped) return done();
       loop.after(random.between(20, 500), () => this.#try({ ...request, tries: tries + 1 }, done));
     });
@@ -185,8 +185,8 @@ export class Clients {
     response.then(
       (given) => {
         const leaseMs = replica.health.clock.nowMs();
-        settle((one) => (waits ? oracle.onWaited(one, given, leaseMs) : oracle.onAnswer(one, given)));
-        reply("answered");
+        settle((one) => (waits ? oracle.onWaited(one, given, leaseMs) : oracle.onResponse(one, given)));
+        reply("responded");
       },
       (error: unknown) => {
         if (!(error instanceof SlctError)) return verdict.report(error);

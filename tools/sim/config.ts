@@ -138,7 +138,10 @@ export function drawConfig(seed: number, store: StoreKind = seed % realEvery ===
   const tickMs = random.pick([50, 100, 100]);
   const spares = has("members") ? random.pick([1, 2, 3]) : 0;
   return {
-    ...{ seed, store, nodes, spares },
+    seed,
+    store,
+    nodes,
+    spares,
     clusterVersion: seed % earlierEvery === 0 ? newestVersion - 1 - (seed % 2) : newestVersion,
     clients: random.pick([1, 2, 4, 8]),
     requests: random.pick([100, 200, 400, 800]),

@@ -24,7 +24,7 @@ export interface Figures {
   readonly leaders: number;
   readonly snapshotsInstalled: number;
   readonly memberChanges: number;
-  readonly answersChecked: number;
+  readonly responsesChecked: number;
   readonly endsUnknown: number;
   /** Seeds with real stores, and what happened on their disks. */
   readonly realSeeds: number;
@@ -43,7 +43,9 @@ export function figuresOf(summaries: readonly Summary[], commit: string): Figure
     for (const [kind, count] of Object.entries(one.faults)) faults.set(kind, (faults.get(kind) ?? 0) + count);
   }
   return {
-    ...{ commit, firstSeed: summaries[0]?.seed ?? 0, seeds: summaries.length },
+    commit,
+    firstSeed: summaries[0]?.seed ?? 0,
+    seeds: summaries.length,
     violations: summaries.filter(({ violation }) => violation !== undefined).length,
     simulatedHours: Number((simulatedSeconds / 3600).toFixed(1)),
     events,
@@ -54,7 +56,7 @@ export function figuresOf(summaries: readonly Summary[], commit: string): Figure
     leaders: sum((one) => one.leaders),
     snapshotsInstalled: sum((one) => one.installed),
     memberChanges: sum((one) => one.changed),
-    answersChecked: sum((one) => one.answered),
+    responsesChecked: sum((one) => one.responded),
     endsUnknown: sum((one) => one.unknown),
     realSeeds: sum((one) => (one.disks === undefined ? 0 : 1)),
     disks: {
@@ -74,7 +76,7 @@ export function textOf(figures: Figures): string {
     `${figures.events} events, ${figures.eventsPerSecond} per second and core; ${figures.seedsPerMinute} seeds per minute and core`,
     `${figures.simulatedHours} simulated hours, ${figures.timesRealTime} times as fast as real time on one core`,
     `${figures.committed} entries committed, ${figures.leaders} leaders, ${figures.snapshotsInstalled} snapshots installed, ${figures.memberChanges} changes of the members`,
-    `${figures.answersChecked} answers checked, ${figures.endsUnknown} requests with an unknown result`,
+    `${figures.responsesChecked} responses checked, ${figures.endsUnknown} requests with an unknown result`,
     `${figures.realSeeds} seeds on real disks: ${openings} stores opened, ${views} views, ${merges} merges`,
     `faults: ${faults.join(", ") || "none"}`,
   ].join("\n");

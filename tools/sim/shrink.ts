@@ -30,7 +30,8 @@ export async function shrinkRun(config: SimConfig): Promise<Case | undefined> {
 export function replay({ config, faults }: Case, traceLines = 0): Promise<Result> {
   const drawn = drawConfig(config.seed);
   const whole = {
-    ...{ ...drawn, ...config },
+    ...drawn,
+    ...config,
     network: { ...drawn.network, ...config.network },
     disk: { ...drawn.disk, ...config.disk },
   };

@@ -43,7 +43,7 @@ export interface Result {
   readonly events: number;
   readonly simulatedMs: number;
   readonly committed: number;
-  readonly answered: number;
+  readonly responded: number;
   readonly unknown: number;
   readonly leaders: number;
   /** Installed snapshots, and committed changes of the members. */
@@ -90,7 +90,11 @@ class Simulation {
     const reference = new Reference({ sentOnce: !config.retries, members });
     const oracle = new Oracle(reference);
     const context: RunContext = {
-      ...{ config, loop, trace, verdict, reference },
+      config,
+      loop,
+      trace,
+      verdict,
+      reference,
       buggify: new Buggify(config.seed, config.buggify, schedule),
       recordsOf: (id) => this.#disks?.recordsOf(id) ?? new SimRecords(),
       onInstalled: () => (this.#installed += 1),
@@ -112,7 +116,11 @@ class Simulation {
       oracle.onCommitted(reference.apply(entry));
     });
     this.#network = new Network({
-      ...{ loop, schedule, config: config.network, seed: config.seed, hosts: nodes },
+      loop,
+      schedule,
+      config: config.network,
+      seed: config.seed,
+      hosts: nodes,
       breaksStream: ({ number }) => context.buggify.fires("stream", number),
       refuses: ({ number }) => context.buggify.fires("refused", number),
       onSent: (from, message) => this.#checks.sent(from as SimNode, message),
@@ -150,8 +158,13 @@ class Simulation {
     // Nodes may still repeat requests for membership changes. Waits for them, because nodes that die next could be needed.
     if (change.everyMs > 0) yield* this.#until(this.#loop.nowMs + 2 * requestTimeoutMs, () => false);
     const recovery = new Recovery({
-      ...{ config: this.#config, loop: this.#loop, nodes: this.#nodes, network: this.#network },
-      ...{ reference: this.#reference, oracle: this.#oracle, verdict: this.#verdict },
+      config: this.#config,
+      loop: this.#loop,
+      nodes: this.#nodes,
+      network: this.#network,
+      reference: this.#reference,
+      oracle: this.#oracle,
+      verdict: this.#verdict,
     });
     if (!recovery.isHopeless) {
       recovery.start();
@@ -184,7 +197,7 @@ class Simulation {
       events: this.#loop.events,
       simulatedMs: this.#loop.nowMs,
       committed: this.#checks.committed.length - 1,
-      answered: this.#oracle.answered,
+      responded: this.#oracle.responded,
       unknown: this.#oracle.unknown,
       leaders: this.#checks.leaders,
       installed: this.#installed,
@@ -201,19 +214,32 @@ function nodeConfigOf(config: SimConfig, at: number): NodeConfig {
     : Array.from({ length: config.nodes }, (_, number) => addressOf(idOf(number)));
   const { tickMs, electionTicks, heartbeatTicks, proposalsMax, waitsMax } = config;
   return {
-    ...{ id: idOf(at), clusterId, dataDir: "", members, tickMs, electionTicks, heartbeatTicks },
-    ...{ requestTimeoutMs: config.requestTimeoutMs, leaderGraceMs: config.leaderGraceMs },
-    ...{
-      proposalsMax,
-      proposalBytesMax: 1 << 26,
-      waitsMax,
-      settings: config.settings,
-      eventsMax: 100,
-      clusterVersionMax: config.clusterVersion,
-    },
-    ...{ join, logTailBytes: config.logTailBytes, logSegmentBytes: 1 << 20, overlayBytesMax: 1 << 20, diskFreeMin: 0 },
+    id: idOf(at),
+    clusterId,
+    dataDir: "",
+    members,
+    tickMs,
+    electionTicks,
+    heartbeatTicks,
+    requestTimeoutMs: config.requestTimeoutMs,
+    leaderGraceMs: config.leaderGraceMs,
+    proposalsMax,
+    proposalBytesMax: 1 << 26,
+    waitsMax,
+    settings: config.settings,
+    eventsMax: 100,
+    clusterVersionMax: config.clusterVersion,
+    join,
+    logTailBytes: config.logTailBytes,
+    logSegmentBytes: 1 << 20,
+    overlayBytesMax: 1 << 20,
+    diskFreeMin: 0,
     callback: {
-      ...{ slots: 0, timeoutMs: 1_000, responseBytesMax: 1_000, allow: [], secrets: [] },
+      slots: 0,
+      timeoutMs: 1_000,
+      responseBytesMax: 1_000,
+      allow: [],
+      secrets: [],
       backoffMs: { first: 10, max: 100, factor: 2, jitter: 0 },
     },
   };

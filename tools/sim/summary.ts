@@ -13,7 +13,7 @@ export interface Summary {
   readonly events: number;
   readonly simulatedMs: number;
   readonly committed: number;
-  readonly answered: number;
+  readonly responded: number;
   readonly unknown: number;
   readonly leaders: number;
   readonly installed: number;
@@ -27,23 +27,23 @@ export interface Summary {
 export function summarise(result: Result, cpuSeconds: number): Summary {
   const faults: Record<string, number> = {};
   for (const { kind } of result.faults) faults[kind] = (faults[kind] ?? 0) + 1;
-  const {
-    config,
-    violation,
+  const { config, violation, events, simulatedMs, committed, responded, unknown, leaders, installed, changed } = result;
+  const { disks, trace } = result;
+  const { seed, store } = config;
+  return {
+    seed,
+    store,
+    faults,
     events,
     simulatedMs,
     committed,
-    answered: responded,
+    responded,
     unknown,
     leaders,
     installed,
     changed,
-  } = result;
-  const { disks, trace } = result;
-  const { seed, store } = config;
-  return {
-    ...{ seed, store, faults, events, simulatedMs },
-    ...{ committed, answered: responded, unknown, leaders, installed, changed, trace, cpuSeconds },
+    trace,
+    cpuSeconds,
     ...(disks && { disks }),
     ...(violation && { violation }),
   };

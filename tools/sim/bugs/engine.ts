@@ -54,10 +54,10 @@ export const engineBugs: readonly Bug[] = [
     why: "an expired lease is accepted until its timer is applied",
   },
   {
-    name: "answers-not-remembered",
+    name: "responses-not-remembered",
     file: "select/machine.ts",
-    find: "if (!recalled) remember(txn, answer);",
-    replace: 'if (!recalled && answer.kind !== "state") remember(txn, answer);',
+    find: "if (!recalled) remember(txn, response);",
+    replace: 'if (!recalled && response.kind !== "state") remember(txn, response);',
     why: "a repeated request is applied twice",
   },
   {

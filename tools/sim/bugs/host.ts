@@ -7,8 +7,8 @@ export const hostBugs: readonly Bug[] = [
   {
     name: "sent-before-write",
     file: "cluster/driver.ts",
-    find: "for (const message of ready.messages) this.#host.send(message);",
-    replace: "for (const message of [...ready.messages, ...ready.messagesAfterPersist]) this.#host.send(message);",
+    find: "for (const message of ready.messages) this.#context.send(message);",
+    replace: "for (const message of [...ready.messages, ...ready.messagesAfterPersist]) this.#context.send(message);",
     why: "messages that depend on a write are sent before it is complete",
   },
   {
@@ -29,15 +29,15 @@ export const hostBugs: readonly Bug[] = [
   {
     name: "new-term-ignored",
     file: "cluster/applier.ts",
-    find: "if (entry.term !== this.#store.appliedTerm) this.#host?.onTerm(entry.term);",
-    replace: "if (entry.term < this.#store.appliedTerm) this.#host?.onTerm(entry.term);",
+    find: "if (entry.term !== this.#store.appliedTerm) this.#context?.onTerm(entry.term);",
+    replace: "if (entry.term < this.#store.appliedTerm) this.#context?.onTerm(entry.term);",
     why: "a new leader does not begin its duties",
   },
   {
-    name: "earlier-run-answered",
+    name: "earlier-run-responds",
     file: "cluster/replica.ts",
     find: "if (origin.node === this.id && origin.epoch === this.epoch)",
     replace: "if (origin.node === this.id && origin.epoch <= this.epoch)",
-    why: "a restarted node answers its requests with entries from before the restart",
+    why: "a restarted node responds to its requests with entries from before the restart",
   },
 ];

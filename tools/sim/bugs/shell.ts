@@ -79,13 +79,13 @@ export const shellBugs: readonly Bug[] = [
     file: "cluster/requests/reads.ts",
     find: "if (index <= this.#options.applied()) read.resolve();",
     replace: "if (index >= 0) read.resolve();",
-    why: "a read is answered before its index is applied",
+    why: "a read is served before its index is applied",
   },
   {
     name: "old-waits-not-removed",
     file: "cluster/requests/requests.ts",
-    find: 'host.submit({ kind: "forget", node: config.id, epoch })',
-    replace: 'host.submit({ kind: "forget", node: config.id, epoch: 0 })',
+    find: 'context.submit({ kind: "forget", node: config.id, epoch })',
+    replace: 'context.submit({ kind: "forget", node: config.id, epoch: 0 })',
     why: "waiting requests from before a restart take values that others wait for",
   },
 ];

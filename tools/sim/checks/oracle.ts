@@ -2,7 +2,7 @@
  * Compares every request of the clients and its response with the log.
  *
  * A response has the index of its entry, and must equal the outcome that the reference computed for that entry. A refused
- * request must not be in the log, and no request may be in it twice. If a request ended without a clear answer, it may be
+ * request must not be in the log, and no request may be in it twice. If a request ended without a clear response, it may be
  * in the log or not. The idea is from openraft's oracle.rs.
  */
 import type { SlctError } from "../../../protocol/errors.js";
@@ -24,7 +24,7 @@ export interface Attempt {
   readonly after: Index;
   /** Index of the command's entry; undefined while it is not committed. */
   index: Index | undefined;
-  end: "open" | "answered" | "untouched" | "unknown";
+  end: "open" | "responded" | "untouched" | "unknown";
 }
 
 export class Oracle {
@@ -37,7 +37,7 @@ export class Oracle {
    */
   readonly #served = new Map<string, Index>();
   readonly #empty = new Set<string>();
-  answered = 0;
+  responded = 0;
   unknown = 0;
 
   constructor(reference: Reference) {
@@ -67,28 +67,30 @@ export class Oracle {
     check(index > attempt.after, "linearizable", `${name} at ${index} began after ${attempt.after} was committed`);
   }
 
-  onAnswer(attempt: Attempt, { index, outcome }: Committed): void {
-    this.answered += 1;
-    attempt.end = "answered";
-    check(attempt.index === index, "an answer names its entry", `${index}, committed at ${attempt.index}`);
+  onResponse(attempt: Attempt, { index, outcome }: Committed): void {
+    this.responded += 1;
+    attempt.end = "responded";
+    check(attempt.index === index, "a response names its entry", `${index}, committed at ${attempt.index}`);
     const known = this.#reference.at(index)?.command?.applied.outcome;
     if (!equal(known, outcome))
-      throw new Violation("an answer is that of its entry", `${index}: ${canon(outcome)}, replayed ${canon(known)}`);
+      throw new Violation("a response is that of its entry", `${index}: ${canon(outcome)}, replayed ${canon(known)}`);
   }
 
-  /** @param leaseMs the time at which the answering node checked whether leases have ended */
+  /** @param leaseMs the time at which the responding node checked whether leases have ended */
   onWaited(attempt: Attempt, waited: Committed, leaseMs: number): void {
-    this.answered += 1;
-    attempt.end = "answered";
+    this.responded += 1;
+    attempt.end = "responded";
     const { index, outcome } = waited;
-    check(attempt.index !== undefined, "an answer names its entry", `${index} to what is not committed`);
+    check(attempt.index !== undefined, "a response names its entry", `${index} to what is not committed`);
     const replayed = this.#reference.at(index)?.command?.applied;
-    check(replayed !== undefined, "an answer names its entry", `${index} is no command`);
+    check(replayed !== undefined, "a response names its entry", `${index} is no command`);
     const problem = problemOf(waited, attempt, {
-      ...{ own: this.#reference.at(attempt.index)?.command?.applied, replayed, leaseMs },
+      own: this.#reference.at(attempt.index)?.command?.applied,
+      replayed,
+      leaseMs,
     });
     if (problem !== undefined)
-      throw new Violation("an answer is that of its entry", `${problem}: ${canon(waited)} for ${canon(attempt)}`);
+      throw new Violation("a response is that of its entry", `${problem}: ${canon(waited)} for ${canon(attempt)}`);
     const isEmpty = outcome.ok && outcome.answer.kind === "parked";
     if (isEmpty && attempt.command.kind === "select") this.#onEmpty(refOf(attempt.command));
   }
@@ -125,7 +127,7 @@ export class Oracle {
 
   /** Checks a linearizable read of a node that has applied `applied`. `committed` was committed when the read began. */
   onRead(node: NodeId, applied: Index, committed: Index): void {
-    this.answered += 1;
+    this.responded += 1;
     check(applied >= committed, "linearizable", `${node} reads at ${applied}, begun when ${committed} was committed`);
   }
 }
@@ -164,7 +166,7 @@ function isCurrent({ state: { lock } }: StateDelivery, leaseMs: number): boolean
   return lock === undefined || lock.untilMs > leaseMs;
 }
 
-/** Removes deliveries whose lease has ended, except from a repeated answer: those may be in use already. */
+/** Removes deliveries whose lease has ended, except from a repeated response: those may be in use already. */
 function current(outcome: Outcome, leaseMs: number): Outcome {
   if (!outcome.ok || outcome.answer.kind !== "handOuts" || outcome.repeated === true) return outcome;
   const { answer: response } = outcome;

@@ -156,7 +156,7 @@ export class RaftChecks {
       check(kept, "sent is durable", `${id} campaigns in ${term}, on disk: ${currentTerm}`);
       this.#votes.campaigned(node, message);
     } else if (message.type === "AppendEntriesResponse" && message.success) {
-      check(currentTerm >= term, "sent is durable", `${id} answers in ${term}, on disk: ${currentTerm}`);
+      check(currentTerm >= term, "sent is durable", `${id} responds in ${term}, on disk: ${currentTerm}`);
       this.#acknowledged(node, message);
     } else if (message.type === "TimeoutNow") {
       check(this.#leaders.get(term) === id, "only leaders hand over", `${id} tells ${to} to campaign in ${term}`);
@@ -169,7 +169,8 @@ export class RaftChecks {
     check(last >= matchIndex, "sent is durable", `${id} has ${last}, tells ${matchIndex}`);
     const leader = this.#nodes.find((node) => node.id === to);
     if (leader?.raft?.role !== "leader" || leader.raft.term !== term) return;
-    const [own, theirs] = [disk.log.term(matchIndex), leader.disk.log.term(matchIndex)];
+    const own = disk.log.term(matchIndex);
+    const theirs = leader.disk.log.term(matchIndex);
     const isSame = own === undefined || theirs === undefined || own === theirs;
     check(isSame, "acknowledged is the same", `${id} has ${matchIndex} of ${own}, its leader of ${theirs}`);
   }
@@ -231,7 +232,8 @@ export class RaftChecks {
     for (let index = disk.log.firstIndex(); index < this.committed.length; index += 1) {
       // This leader may have got its votes before the entry was committed.
       if ((this.#committedIn[index] ?? 0) >= term) continue;
-      const [own, kept] = [disk.log.term(index), this.committed[index]?.term];
+      const own = disk.log.term(index);
+      const kept = this.committed[index]?.term;
       check(own === kept, "LeaderCompleteness", `${id} leads in ${term} without ${index} of ${kept}`);
     }
   }

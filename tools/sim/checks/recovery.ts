@@ -30,7 +30,7 @@ const snapshotsMs = 180_000;
 /** The keys of the engine and of the cluster begin with a letter. */
 const allRecords = { gte: "a", lt: "{", limit: Infinity };
 
-type Asked = "unsent" | "open" | "answered";
+type Asked = "unsent" | "open" | "responded";
 
 export class Recovery {
   readonly #options: RecoveryOptions;
@@ -87,7 +87,7 @@ export class Recovery {
   isDone(): boolean {
     if (!this.#members.every((node) => this.#hasRead(node))) return false;
     if (this.#fresh === "unsent") this.#write();
-    return this.#fresh === "answered" && this.#problem() === undefined;
+    return this.#fresh === "responded" && this.#problem() === undefined;
   }
 
   /**
@@ -101,9 +101,9 @@ export class Recovery {
     const problem =
       unread.length > 0
         ? `${unread.map(({ id }) => id).join()} cannot read`
-        : this.#fresh === "answered"
+        : this.#fresh === "responded"
           ? this.#problem()
-          : "a fresh request is not answered";
+          : "a fresh request gets no response";
     if (problem !== undefined) throw new Violation("recovery", `${problem}: ${this.#describe()}`);
     reference.checkWhole();
     this.#compare();
@@ -167,12 +167,12 @@ export class Recovery {
   #hasRead(node: SimNode): boolean {
     const { life, serving: member, raft, id } = node;
     const read = this.#reads.get(id) ?? "unsent";
-    if (read !== "unsent" || life === undefined || member === undefined) return read === "answered";
+    if (read !== "unsent" || life === undefined || member === undefined) return read === "responded";
     if (raft?.leader === null) return false;
     this.#reads.set(id, "open");
     node.enter(life, () => {
       member.fresh({ stale: false, minIndex: 0 }).then(
-        () => this.#reads.set(id, "answered"),
+        () => this.#reads.set(id, "responded"),
         () => this.#reads.set(id, "unsent"),
       );
     });
@@ -189,7 +189,7 @@ export class Recovery {
     node.enter(life, () => {
       member.submit({ kind: "make", chan: "fresh", buffer: 1 }).then(
         ({ outcome }) => {
-          this.#fresh = outcome.ok ? "answered" : "unsent";
+          this.#fresh = outcome.ok ? "responded" : "unsent";
         },
         () => {
           loop.after(100, () => (this.#fresh = "unsent"));

@@ -46,8 +46,20 @@ export interface Link {
 
 export function newLink(number: number, from: Host, to: Host, lane: Lane): Link {
   return {
-    ...{ number, from, to, lane, up: false, generation: 0, toLife: undefined, dialing: false, dials: 0 },
-    ...{ sent: 0, underWay: 0, lastAtMs: 0, cloggedUntilMs: 0, held: [] },
+    number,
+    from,
+    to,
+    lane,
+    up: false,
+    generation: 0,
+    toLife: undefined,
+    dialing: false,
+    dials: 0,
+    sent: 0,
+    underWay: 0,
+    lastAtMs: 0,
+    cloggedUntilMs: 0,
+    held: [],
   };
 }
 

@@ -118,7 +118,9 @@ export class SimNode {
     if (trace.isKept) trace.line(loop.nowMs, `${this.id} starts, epoch ${life}, log ${this.disk.log.lastIndex()}`);
     trace.note(1, this.number, life);
     const log = new SimLog(this.disk, {
-      ...{ loop, config: config.disk, seed: mix(config.seed, this.number) },
+      loop,
+      config: config.disk,
+      seed: mix(config.seed, this.number),
       onAppend: (batch) => verdict.guard(() => checks().appending(this, batch)),
       complete: (run) => this.enter(life, run),
     });
@@ -127,8 +129,11 @@ export class SimNode {
       log,
       store: undefined,
       rule: new ConnectionRule({
-        ...{ clusterId, mark: () => noMark, versions: () => ({ inForce: 1, newest: newestVersion }) },
-        ...{ self: this.id, instances: this.disk.instances },
+        clusterId,
+        mark: () => noMark,
+        versions: () => ({ inForce: 1, newest: newestVersion }),
+        self: this.id,
+        instances: this.disk.instances,
       }),
       member: undefined,
       raft: undefined,
@@ -187,7 +192,7 @@ export class SimNode {
 
   async #open(process: Process): Promise<void> {
     const { life, log } = process;
-    const { config, loop, network, checks, verdict, onInstalled } = this.#context;
+    const { network, checks, verdict, onInstalled } = this.#context;
     const { isInstalled, store, snapshots, upkeep } = await this.disk.records.open(
       recordsHostOf(this, process, this.#context),
     );
@@ -199,14 +204,52 @@ export class SimNode {
       }),
     );
     await loadIndexes(store, machine);
-    const random = new Random(streamSeed(mix(config.seed, this.number), `raft ${life}`));
     const identity = {
-      ...{ clusterId, nodeId: this.id, instance: this.instance, epoch: life },
+      clusterId,
+      nodeId: this.id,
+      instance: this.instance,
+      epoch: life,
       members: this.#nodeConfig.join ? [] : this.#nodeConfig.members,
     };
+    const hooks = this.#hooksOf(process);
+    const openLinks: OpenLinks = ({ handler }) => {
+      process.handler = handler;
+      const isGone = (): boolean => this.#process !== process || process.fatal !== undefined;
+      return Promise.resolve(peersOf(this, { network: network(), verdict, isGone }));
+    };
+    const opened: Opened = {
+      identity,
+      instances: this.disk.instances,
+      log,
+      store,
+      machine,
+      snapshots,
+      ...(upkeep && { upkeep }),
+      needsSnapshot: this.disk.lacksRecords,
+    };
+    process.member = await RestartingNode.open({
+      id: this.id,
+      open: async () => {
+        const replica = new Replica(this.#nodeConfig, hooks, opened);
+        await replica.start(openLinks);
+        return replica;
+      },
+      scrape: () => hooks.registry.metrics(),
+      onFatal: hooks.onFatal,
+    });
+    process.raft = process.member.replica?.raft;
+    checks().started(this);
+  }
+
+  #hooksOf(process: Process): NodeHooks {
+    const { life } = process;
+    const { config, loop } = this.#context;
+    const random = new Random(streamSeed(mix(config.seed, this.number), `raft ${life}`));
     const secret = new Random(streamSeed(config.seed, `secret ${this.number} ${life}`));
-    const hooks: NodeHooks = {
-      ...{ version: "0", logger, registry: new Registry() },
+    return {
+      version: "0",
+      logger,
+      registry: new Registry(),
       environment: {
         time: timeOf({ loop, clock: this.clock, enter: (run) => this.enter(life, run) }),
         random: () => random.next(),
@@ -226,28 +269,6 @@ export class SimNode {
       onRestart: () => this.#restart(process),
       onRemoved: () => this.#leave(life),
     };
-    const openLinks: OpenLinks = ({ handler }) => {
-      process.handler = handler;
-      const isGone = (): boolean => this.#process !== process || process.fatal !== undefined;
-      return Promise.resolve(peersOf(this, { network: network(), verdict, isGone }));
-    };
-    const opened: Opened = {
-      ...{ identity, instances: this.disk.instances, log, store, machine, snapshots },
-      ...(upkeep && { upkeep }),
-      needsSnapshot: this.disk.lacksRecords,
-    };
-    process.member = await RestartingNode.open({
-      id: this.id,
-      open: async () => {
-        const replica = new Replica(this.#nodeConfig, hooks, opened);
-        await replica.start(openLinks);
-        return replica;
-      },
-      scrape: () => hooks.registry.metrics(),
-      onFatal: hooks.onFatal,
-    });
-    process.raft = process.member.replica?.raft;
-    checks().started(this);
   }
 
   /** Closes the replica and opens it again, which installs the snapshot, as in cluster/restarting-node.ts. */
@@ -301,7 +322,9 @@ function recordsHostOf(
     return () => exponential(meanMs, drawAt(seed, ++writes));
   };
   return {
-    ...{ loop, log, flushEntries: config.disk.flushEntries },
+    loop,
+    log,
+    flushEntries: config.disk.flushEntries,
     flushMs: latency("store", 5 * config.disk.latencyMeanMs),
     writeMs: latency("incoming", config.disk.latencyMeanMs),
     complete: (run) => node.enter(life, run),

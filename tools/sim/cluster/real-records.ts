@@ -197,7 +197,9 @@ class RealRecords implements DiskRecords {
 async function openFiles(files: Files, log: LogStore, onError: (error: unknown) => void) {
   let isInstalled = false;
   const logger = {
-    info: ({ event }: { readonly event: string }) => void (isInstalled ||= event === "snapshot.installed"),
+    info: ({ event }: { readonly event: string }) => {
+      if (event === "snapshot.installed") isInstalled = true;
+    },
     warn: ({ event, err }: { readonly event: string; readonly err?: unknown }) => {
       // The node would restart without its records, although no fault has damaged them.
       if (event === "store.damaged") onError(err);

@@ -124,7 +124,10 @@ export class RealStore implements Store {
 function viewOf(view: ReadView, work: Work): ReadView {
   const { index, term, records, hash } = view;
   return {
-    ...{ index, term, records, hash },
+    index,
+    term,
+    records,
+    hash,
     get: (key) => view.get(key),
     pages: (after) => piecesOf(view.pages(after), work),
     close: () => work(() => view.close()),

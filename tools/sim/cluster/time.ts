@@ -26,7 +26,9 @@ export function timeOf(process: {
     nowMs: () => clock.monotonicMs(loop.nowMs),
     after: (ms, run) => {
       const event = after(ms, run);
-      return () => void (event.cancelled = true);
+      return () => {
+        event.cancelled = true;
+      };
     },
     every: (ms, run) => {
       let event: Event;
@@ -37,7 +39,9 @@ export function timeOf(process: {
         });
       };
       again();
-      return () => void (event.cancelled = true);
+      return () => {
+        event.cancelled = true;
+      };
     },
     soon: (run) => void loop.soon(() => enter(run)),
   };

@@ -11,7 +11,8 @@ import type { SimNode } from "../cluster/node.js";
  * @returns false if the damage is not allowed now, like the functions below
  */
 export function rot({ disk }: SimNode, nodes: readonly SimNode[]): boolean {
-  const [first, last] = [disk.log.firstIndex(), disk.log.lastIndex()];
+  const first = disk.log.firstIndex();
+  const last = disk.log.lastIndex();
   if (last < first || !canSpare(disk, nodes)) return false;
   disk.rottenIndex = first + Math.floor((last - first) / 2);
   return true;

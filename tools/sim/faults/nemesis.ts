@@ -56,36 +56,46 @@ export class Nemesis {
 
   #drawAll(): void {
     const { config } = this.#options;
-    const { network, disk, crash, pause, clockStep } = config;
+    const { disk, crash, pause, clockStep } = config;
     this.#recur("crash", crash, (random, atMs) => ({
-      ...{ kind: "crash", atMs, node: this.#pick(random), forMs: random.exponential(crash.forMs) },
-      ...{ write: random.chance(0.5) ? "kept" : "lost", polite: random.chance(0.5) },
+      kind: "crash",
+      atMs,
+      node: this.#pick(random),
+      forMs: random.exponential(crash.forMs),
+      write: random.chance(0.5) ? "kept" : "lost",
+      polite: random.chance(0.5),
     }));
     this.#recur("pause", pause, (random, atMs) => ({
-      ...{ kind: "pause", atMs, node: this.#pick(random), forMs: random.exponential(pause.forMs) },
+      kind: "pause",
+      atMs,
+      node: this.#pick(random),
+      forMs: random.exponential(pause.forMs),
     }));
-    this.#recur("cut", network.partition, (random, atMs) => ({
-      ...{ kind: "cut", atMs, links: this.#drawCut(random), forMs: random.exponential(network.partition.forMs) },
-    }));
-    this.#recur("clog", network.clog, (random, atMs) => ({
-      ...{ kind: "clog", atMs, from: this.#pick(random), to: this.#pick(random) },
-      forMs: random.exponential(network.clog.forMs),
-    }));
-    this.#recur("reset", network.reset, (random, atMs) => ({
-      ...{ kind: "reset", atMs, from: this.#pick(random), to: this.#pick(random) },
-    }));
+    this.#drawNetworkFaults();
     this.#recur("step", clockStep, (random, atMs) => ({
-      ...{ kind: "step", atMs, node: this.#pick(random), byMs: Math.round(random.between(-1, 1) * clockStep.byMs) },
+      kind: "step",
+      atMs,
+      node: this.#pick(random),
+      byMs: Math.round(random.between(-1, 1) * clockStep.byMs),
     }));
     this.#recur("stall", disk.stall, (random, atMs) => ({
-      ...{ kind: "stall", atMs, node: this.#pick(random), forMs: random.exponential(disk.stall.forMs) },
+      kind: "stall",
+      atMs,
+      node: this.#pick(random),
+      forMs: random.exponential(disk.stall.forMs),
     }));
     this.#recur("diskError", disk.error, (random, atMs) => ({
-      ...{ kind: "diskError", atMs, node: this.#pick(random), landed: random.chance(0.5) },
+      kind: "diskError",
+      atMs,
+      node: this.#pick(random),
+      landed: random.chance(0.5),
       forMs: random.exponential(disk.error.forMs),
     }));
     this.#recur("diskFull", disk.full, (random, atMs) => ({
-      ...{ kind: "diskFull", atMs, node: this.#pick(random), forMs: random.exponential(disk.full.forMs) },
+      kind: "diskFull",
+      atMs,
+      node: this.#pick(random),
+      forMs: random.exponential(disk.full.forMs),
     }));
     this.#recur("change", config.change, (random, atMs) => this.#drawChange(random, atMs));
     this.#recur("transfer", config.transfer, (random, atMs) => {
@@ -95,9 +105,35 @@ export class Nemesis {
     this.#recur("rot", disk.rot, (random, atMs) => ({ kind: "rot", atMs, node: this.#pick(random) }));
     for (const kind of ["spoil", "wipe"] as const) {
       this.#recur(kind, disk[kind], (random, atMs) => ({
-        ...{ kind, atMs, node: this.#pick(random), forMs: random.exponential(disk[kind].forMs) },
+        kind,
+        atMs,
+        node: this.#pick(random),
+        forMs: random.exponential(disk[kind].forMs),
       }));
     }
+  }
+
+  #drawNetworkFaults(): void {
+    const { network } = this.#options.config;
+    this.#recur("cut", network.partition, (random, atMs) => ({
+      kind: "cut",
+      atMs,
+      links: this.#drawCut(random),
+      forMs: random.exponential(network.partition.forMs),
+    }));
+    this.#recur("clog", network.clog, (random, atMs) => ({
+      kind: "clog",
+      atMs,
+      from: this.#pick(random),
+      to: this.#pick(random),
+      forMs: random.exponential(network.clog.forMs),
+    }));
+    this.#recur("reset", network.reset, (random, atMs) => ({
+      kind: "reset",
+      atMs,
+      from: this.#pick(random),
+      to: this.#pick(random),
+    }));
   }
 
   /**

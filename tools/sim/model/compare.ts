@@ -25,7 +25,8 @@ interface Both {
 
 function same(report: Report, what: string, engine: unknown, model: unknown): void {
   if (engine === model || isDeepStrictEqual(engine, model)) return;
-  const [left, right] = [canon(engine ?? null), canon(model ?? null)];
+  const left = canon(engine ?? null);
+  const right = canon(model ?? null);
   if (left !== right) report(`${what}: engine ${left}, model ${right}`);
 }
 

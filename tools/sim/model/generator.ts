@@ -136,7 +136,9 @@ function extrasOf(context: Context, state?: ModelState): Extras {
 /** Data of three sizes: they are stored in the record of the state, in one of their own, or in a value file. */
 function someData(random: Random): Raw {
   const dice = random.next();
-  const text = dice < 0.1 ? "ж𠮷".repeat(largeBytes / 4) : dice < 0.3 ? "ж𠮷".repeat(dataInStateMax / 6) : "é\u0301";
+  let text = "é\u0301";
+  if (dice < 0.1) text = "ж𠮷".repeat(largeBytes / 4);
+  else if (dice < 0.3) text = "ж𠮷".repeat(dataInStateMax / 6);
   return raw(`{"n":${random.below(100)},"text":"${text}"}`);
 }
 
@@ -256,7 +258,9 @@ export function unlockedOf(context: Context): Command {
     return { kind: "patch", ...head, if: conditionOf(random, state), close: [{ chan: random.pick(chans) }] };
   if (dice < 0.6) return { kind: "pause", id: head.id, reason: "request" };
   const body = {
-    ...{ ...bodyOf(context), ...extrasOf(context, state), failed: random.chance(0.6) },
+    ...bodyOf(context),
+    ...extrasOf(context, state),
+    failed: random.chance(0.6),
     ...(random.chance(0.3) && { data: someData(random), nest: "ran" }),
     add: random.chance(0.3) ? [] : newSelects(context, []),
   };

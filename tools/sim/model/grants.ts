@@ -57,7 +57,7 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
     demand(deliveries.length <= to.slots, `${deliveries.length} states for a demand of ${to.slots}`);
     for (const { state } of deliveries) {
       const known = world.states.get(state.id);
-      demand(known && isPending(known), `${state.id} was handed out and is not pending`);
+      demand(known && isPending(known), `${state.id} was delivered and is not pending`);
       demand(takes(to, known), `${state.id} was handed to a demand that does not match it`);
       demand((known.pendingSince ?? 0) >= before, `${state.id}: an older pending state comes first`);
       before = known.pendingSince ?? 0;
@@ -71,7 +71,7 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
   for (const { to, handOuts: deliveries } of seen) {
     for (const { state } of deliveries) {
       const known = world.states.get(state.id);
-      demand(known && isPending(known), `${state.id} was handed out twice`);
+      demand(known && isPending(known), `${state.id} was delivered twice`);
       lease(world, known, { token: tokenOf(state.id), leaseMs: to.leaseMs });
     }
     to.slots -= deliveries.length;

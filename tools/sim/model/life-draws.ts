@@ -2,6 +2,7 @@
  * The random parts of commands that cluster version 3 adds: takes, limits, changes without a lock, and what ends with a state.
  * Version 4 adds debts, and references to runs.
  */
+import { present } from "../../../protocol/frozen/present.js";
 import { owedLabel, resultChannel } from "../../../protocol/frozen/names.js";
 import { inboxChannel } from "../../../protocol/names.js";
 import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../select/command.js";
@@ -28,13 +29,14 @@ export function takeOf(random: Random, nowMs: number): Take {
     const isWeighed = full !== "replace" && random.chance(0.2);
     return { ...need, ...(isWeighed && { weight: random.pick([2, 3]) }), ...(full && { full }) };
   });
-  return {
-    ...{ op: "take", needs },
-    ...(random.chance(0.3) && { as: random.pick(placeNames) }),
-    ...(random.chance(0.5) && { evict: closingOf(random) }),
-    ...(random.chance(0.4) && { isRevocable: true }),
-    ...(random.chance(0.1) && { notBeforeMs: nowMs + random.pick([-5, 10, 1_000]) }),
-  };
+  return present({
+    op: "take" as const,
+    needs,
+    as: random.chance(0.3) ? random.pick(placeNames) : undefined,
+    evict: random.chance(0.5) ? closingOf(random) : undefined,
+    isRevocable: random.chance(0.4) ? true : undefined,
+    notBeforeMs: random.chance(0.1) ? nowMs + random.pick([-5, 10, 1_000]) : undefined,
+  });
 }
 
 function closingOf(random: Random): Closing {
@@ -65,13 +67,14 @@ export function runPartsOf(random: Random, id: string): Extras {
   const spawn = [{ id: child, own: [resultChannel(child)], isAwaited: true, selects: [] } as const];
   const isRun = runs.some((one) => one === id);
   const chan = resultChannel(id);
-  return {
-    ...(random.chance(0.25) && { spawn }),
-    ...(isRun && random.chance(0.7) && { own: random.chance(0.3) ? [chan, inboxChannel(id, "go")] : [chan] }),
-    ...(isRun && random.chance(0.2) && { reopen: [chan] }),
-    ...(isRun && random.chance(0.3) && { close: [{ chan, value: rawOf(random.below(100)), ifOpen: true }] }),
-    ...(random.chance(0.05) && { disown: [resultChannel(child)] }),
-  };
+  const owned = () => (random.chance(0.3) ? [chan, inboxChannel(id, "go")] : [chan]);
+  return present({
+    spawn: random.chance(0.25) ? spawn : undefined,
+    own: isRun && random.chance(0.7) ? owned() : undefined,
+    reopen: isRun && random.chance(0.2) ? [chan] : undefined,
+    close: isRun && random.chance(0.3) ? [{ chan, value: rawOf(random.below(100)), ifOpen: true as const }] : undefined,
+    disown: random.chance(0.05) ? [resultChannel(child)] : undefined,
+  });
 }
 
 function limitOf(random: Random, { fallback }: Need): Limit {
@@ -94,17 +97,18 @@ export function lifeOf(
 ): Extras & Traits & Pick<PatchCommand, "if"> {
   const own = limits.find(({ limit }) => limit === id);
   const names = () => placeNames.filter(() => random.chance(0.6));
+  const limitOrNone = (need: Need) => (random.chance(0.15) ? null : limitOf(random, need));
   const rest = { limit: random.pick(limits).limit, ...(random.chance(0.3) && { key }), forMs: 1_500 };
-  return {
+  return present({
     ...endTraitsOf(random),
-    ...(own && random.chance(0.3) && { limit: random.chance(0.15) ? null : limitOf(random, own) }),
-    ...(random.chance(state ? 0.15 : 0.02) && { if: conditionOf(random, state) }),
-    ...(random.chance(0.2) && { reopen: chans.filter(() => random.chance(0.6)) }),
-    ...(random.chance(0.03) && { close: [{ ...closingOf(random), ifOpen: true }] }),
-    ...(random.chance(0.3) && { free: names() }),
-    ...(random.chance(0.3) && { spend: names() }),
-    ...(random.chance(0.04) && { rest: [rest] }),
-  };
+    limit: own && random.chance(0.3) ? limitOrNone(own) : undefined,
+    if: random.chance(state ? 0.15 : 0.02) ? conditionOf(random, state) : undefined,
+    reopen: random.chance(0.2) ? chans.filter(() => random.chance(0.6)) : undefined,
+    close: random.chance(0.03) ? [{ ...closingOf(random), ifOpen: true as const }] : undefined,
+    free: random.chance(0.3) ? names() : undefined,
+    spend: random.chance(0.3) ? names() : undefined,
+    rest: random.chance(0.04) ? [rest] : undefined,
+  });
 }
 
 /** For a PUT without a lock. @param index makes the value unique */

@@ -41,7 +41,8 @@ class Expected {
   addTicket(ticket: Ticket): void {
     const current = ticket.ranks.length - 1;
     for (const [at, need] of ticket.needs.entries()) {
-      const [pool, weight] = [poolId(need), need.weight ?? 1];
+      const pool = poolId(need);
+      const weight = need.weight ?? 1;
       if (need.full === "replace") this.addMember(pool, ticket);
       if (at > current) continue;
       const rows = at === current ? queueRows(ticket) : [listKey("claims", pool) + positionOf(ticket, at)];
@@ -69,7 +70,8 @@ export function checkLimits(records: LimitRecords, report: Report): void {
     for (const key of offer ? rowsOf(id, offer) : []) expected.rows.set(key, id);
     if (places.length > 0 && selects.length === 0 && !lock) report(`${id}: it has ended, and has places`);
     for (const place of places) {
-      const [pool, member] = [poolId(place), memberOf(state, place)];
+      const pool = poolId(place);
+      const member = memberOf(state, place);
       expected.of(pool).used += place.weight ?? 1;
       // A holder that has been replaced is no member any more.
       if (place.evict && records.rows.has(listKey("members", pool) + agePosition(member)))

@@ -45,7 +45,7 @@ export class Model {
   readonly #tokens = new Set<string>();
   #lastLife = 0;
 
-  /** @throws ModelError when the engine's answer or one of its choices is not allowed */
+  /** @throws ModelError when the engine's response or one of its choices is not allowed */
   apply(entry: Entry, seen: Seen): void {
     this.#entry = entry;
     this.#seen = seen;
@@ -96,7 +96,10 @@ export class Model {
       const first = this.world.demands.find((one) => one.memory === key)?.otherwise;
       if ("wait" in command && command.wait) this.#join(key, command.wait.ref);
       else if (first === undefined) return refuse("not_ready");
-      else return repeated((response) => demand(memoOf(response) === first, `${key}: the PUT was answered ${first}`));
+      else
+        return repeated((response) =>
+          demand(memoOf(response) === first, `${key}: the response to the PUT was ${first}`),
+        );
       return repeated((response) => demand(response.kind === "parked", `${key}: must join the first request`));
     }
     if ((command.kind !== "put" && command.kind !== "patch") || command.lock === undefined) return undefined;
@@ -105,7 +108,7 @@ export class Model {
     if (!last || last.lock !== command.lock || last.digest !== command.digest) return undefined;
     if (state.lock?.token === command.lock && this.#now <= state.lock.untilMs) renew(this.world, state);
     return repeated((response) =>
-      demand(canon(putOf(response)) === last.answer, `put-back repeated: ${canon(response)}`),
+      demand(canon(putOf(response)) === last.answer, `commit repeated: ${canon(response)}`),
     );
   }
 
@@ -171,9 +174,9 @@ export class Model {
     runVerb(this.world, command, state, () => this.#token(state.id));
     const byHand = command.kind === "lock" && command.lock === undefined;
     return accept((response) => {
-      demand((response.kind === "handOuts") === byHand, `${command.kind} answered ${response.kind}`);
+      demand((response.kind === "handOuts") === byHand, `${command.kind} responded with ${response.kind}`);
       if (response.kind === "state") {
-        demand(response.version === state.version, `answer version ${response.version}, must be ${state.version}`);
+        demand(response.version === state.version, `response version ${response.version}, must be ${state.version}`);
       }
       if (response.kind === "lease") {
         const { lock } = state;
@@ -274,7 +277,7 @@ export class Model {
     return one.kind === "state" && (!this.world.states.has(one.match) || this.world.dismissed.includes(one));
   }
 
-  /** The request gets no state. The earlier answer to its PUT remains valid. */
+  /** The request gets no state. The earlier response to its PUT remains valid. */
   #endUnserved(one: ModelDemand): void {
     const { world } = this;
     demand(this.#isInVain(one), "a grant of nothing");
@@ -293,7 +296,7 @@ export class Model {
     demand(canon(got) === canon(due), `handed ${canon(got)}, the oldest pending are of entries ${canon(due)}`);
     const enough = own.kind === "poll" ? due.length > 0 : due.length === own.slots;
     const parks = command.kind === "demand" && command.park && !enough;
-    demand((response?.kind === "parked") === parks, `a demand answered ${response?.kind}`);
+    demand((response?.kind === "parked") === parks, `a demand responded with ${response?.kind}`);
     if (!parks && own.kind === "callback") own.slots = due.length;
   }
 
@@ -320,10 +323,10 @@ export class Model {
 
   #checkResponded(): void {
     const seen = this.#seen.applied.effects.flatMap((effect) => (effect.kind === "answered" ? [effect] : []));
-    demand(seen.length === this.world.answered.length, `${seen.length} plain requests answered`);
-    for (const { state, result } of this.world.answered) {
+    demand(seen.length === this.world.completed.length, `${seen.length} plain requests completed`);
+    for (const { state, result } of this.world.completed) {
       const effect = seen.find((one) => canon(one.holders) === canon(state.anonymous?.holders));
-      demand(effect && sameResult(result, effect.result), `${state.id}: not answered with its result`);
+      demand(effect && sameResult(result, effect.result), `${state.id}: did not get its result`);
       const memory = state.anonymous?.memory;
       if (memory !== undefined) this.#keep(memory, canon({ kind: "result", result: effect.result }));
     }

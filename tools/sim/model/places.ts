@@ -32,7 +32,7 @@ export function placesOf(world: World, state: ModelState): ModelPlace[] {
   return world.places.filter((place) => place.state === state);
 }
 
-function giveBack(world: World, place: ModelPlace, { hasStarted }: { readonly hasStarted: boolean }): void {
+function release(world: World, place: ModelPlace, { hasStarted }: { readonly hasStarted: boolean }): void {
   const { periodMs } = boundOf(world, place.need);
   world.places = world.places.filter((one) => one !== place);
   if (hasStarted && periodMs !== undefined) world.starts.push({ need: place.need, untilMs: world.nowMs + periodMs });
@@ -42,7 +42,7 @@ function giveBack(world: World, place: ModelPlace, { hasStarted }: { readonly ha
 export function releaseNamed(world: World, state: ModelState, { free = [], spend = [], rest = [] }: Extras): void {
   for (const place of placesOf(world, state)) {
     const hasStarted = spend.includes(place.as) && boundOf(world, place.need).periodMs !== undefined;
-    if (hasStarted || free.includes(place.as)) giveBack(world, place, { hasStarted });
+    if (hasStarted || free.includes(place.as)) release(world, place, { hasStarted });
   }
   for (const need of rest) {
     const isEnded = (other: Need) => other.limit === need.limit && (need.key ?? other.key) === other.key;
@@ -54,15 +54,15 @@ export function releaseNamed(world: World, state: ModelState, { free = [], spend
 /** The holder gives the state back without having stored anything. */
 export function revokeDelivered(world: World, state: ModelState): void {
   for (const place of placesOf(world, state))
-    if (place.take.isRevocable && place.phase === "delivered") giveBack(world, place, { hasStarted: true });
+    if (place.take.isRevocable && place.phase === "delivered") release(world, place, { hasStarted: true });
 }
 
 /** A state loses all places with its end, and the revocable ones with a pause. */
 export function releaseLost(world: World): void {
   for (const place of world.places) {
     const { state, take, phase } = place;
-    if (isOver(world, state)) giveBack(world, place, { hasStarted: true });
+    if (isOver(world, state)) release(world, place, { hasStarted: true });
     else if (take.isRevocable && phase && state.paused !== undefined && !state.lock)
-      giveBack(world, place, { hasStarted: phase === "delivered" });
+      release(world, place, { hasStarted: phase === "delivered" });
   }
 }

@@ -53,15 +53,15 @@ export function runSelect(world: World, command: Of<"select">): Verdict {
   };
   world.states.set(state.id, state);
   registerAll(world, state, [{ id: "1", cases: command.cases, choice: command.choice }]);
-  const own = world.answered.find((one) => one.state === state);
-  world.answered = world.answered.filter((one) => one !== own);
+  const own = world.completed.find((one) => one.state === state);
+  world.completed = world.completed.filter((one) => one !== own);
   world.touched.delete(state);
   if (!own && !command.wait) {
     remove(world, state);
     return refuse("not_ready");
   }
   return accept((response) => {
-    demand(response.kind === (own ? "result" : "parked"), `select answered ${response.kind}`);
+    demand(response.kind === (own ? "result" : "parked"), `select responded with ${response.kind}`);
     if (own && response.kind === "result") demand(sameResult(own.result, response.result), "select: another result");
   });
 }

@@ -73,7 +73,8 @@ function takeBack(world: World, state: ModelState, command: PutCommand | PatchCo
   const whole = command.kind === "put";
   const field = (given: Uint8Array | null | undefined, before: string | undefined) =>
     given === undefined && !whole ? before : textOf(given ?? undefined);
-  const [old = "null", data] = [state.data, field(command.data, state.data)];
+  const old = state.data ?? "null";
+  const data = field(command.data, state.data);
   state.data = whole || command.nest === undefined ? data : `${data?.slice(0, -1)},"${command.nest}":${old}}`;
   writeTraits(state, command);
   if (!whole && command.force) takeOver(world, state);
@@ -162,11 +163,9 @@ export function runPut(world: World, command: PutCommand | PatchCommand, refusal
   if (found && isConditionalClose(command)) return closeIf(world, command, { state: found, objections });
 
   // The other parts of the command find the channels as the replacement and `Reopen` leave them.
-  const [known, chans, inherits] = [
-    old ? undefined : found,
-    new Map(world.chans),
-    old && start && inheritanceOf(old, start),
-  ];
+  const known = old ? undefined : found;
+  const chans = new Map(world.chans);
+  const inherits = old && start && inheritanceOf(old, start);
   if (old) world.states.set(old.id, { ...old, inherits, limit: undefined });
   world.dropOwned();
   reopen(world, command);
@@ -258,10 +257,10 @@ function checkResponse(
 ): void {
   const { state, created, spawned } = expected;
   const put = putOf(response);
-  demand(put.id === state.id && put.created === created, `answer names ${put.id}, created ${put.created}`);
-  demand(put.version === state.version, `answer version ${put.version}, must be ${state.version}`);
-  demand(put.updatedAtMs === state.updatedAtMs && put.createdAtMs === state.createdAtMs, "answer times are wrong");
-  demand((put.lease !== undefined) === (command.hold === true && !created), "a lease is answered with Hold only");
+  demand(put.id === state.id && put.created === created, `response names ${put.id}, created ${put.created}`);
+  demand(put.version === state.version, `response version ${put.version}, must be ${state.version}`);
+  demand(put.updatedAtMs === state.updatedAtMs && put.createdAtMs === state.createdAtMs, "response times are wrong");
+  demand((put.lease !== undefined) === (command.hold === true && !created), "a lease is returned with Hold only");
   demand(
     !put.lease || (put.lease.token === state.lock?.token && put.lease.untilMs === state.lock.untilMs),
     "held lease",

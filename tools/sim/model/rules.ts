@@ -1,6 +1,6 @@
 /**
  * Refusals in the naive model. If there are several reasons to refuse a request and their order is not documented, each
- * of them is a right answer. So the result is a set.
+ * of them is correct. So the result is a set.
  */
 import type { ErrorCode } from "../../../protocol/errors.js";
 import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../select/command.js";

@@ -6,7 +6,7 @@ import type { CaseSpec, Select, SelectSpec } from "../../../select/types.js";
 export const optional = <K extends string, V>(key: K, value: V | undefined): { readonly [key in K]?: V } =>
   (value === undefined ? {} : { [key]: value }) as { readonly [key in K]?: V };
 
-/** `select` as a client would send it again. `asAnswered`: with times as the service answers them. */
+/** `select` as a client would send it again. `asReturned`: with times as the service returns them. */
 export function respell(select: Pick<Select, "id" | "choice" | "cases">, asResponded: boolean): SelectSpec {
   const cases = select.cases.map((one): CaseSpec => {
     if (one.op !== "time") return one;

@@ -59,7 +59,8 @@ export function deliver(world: World, state: ModelState, { chan, data, buffer }:
     world.own(state, chan);
   }
   const cases = [{ op: "send", chan, ...(data && { data }) }, { op: "default" }] as const;
-  const [sender, select]: [ModelState, ModelSelect] = [{ ...state }, { id: "send", choice: "order", cases }];
+  const sender: ModelState = { ...state };
+  const select: ModelSelect = { id: "send", choice: "order", cases };
   world.register(sender, select);
   world.touched.delete(sender);
   demand(select.result?.op === "send" && select.result.ok, `${chan} cannot take the value of Send`);

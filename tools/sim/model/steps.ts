@@ -38,7 +38,8 @@ export function pauseOf({ random }: Pick<Context, "random">): number {
 function expireOf(context: Context): Command {
   const { random, deadlines, nowMs } = context;
   const due = deadlines.filter((key) => Number(key.slice(2, 18)) <= nowMs);
-  const keys = random.chance(0.2) ? [...deadlines, "t\0nonsense", ""] : random.chance(0.1) ? due.slice(0, 1) : due;
+  if (random.chance(0.2)) return { kind: "expire", keys: [...deadlines, "t\0nonsense", ""] };
+  const keys = random.chance(0.1) ? due.slice(0, 1) : due;
   return { kind: "expire", keys };
 }
 

@@ -1,5 +1,5 @@
 /**
- * What the naive model expects of a command, and how answers are compared.
+ * What the naive model expects of a command, and how responses are compared.
  */
 import { keys } from "../../../select/keys.js";
 import type { ErrorCode } from "../../../protocol/errors.js";
@@ -40,8 +40,9 @@ export function memoOf(response: EngineResponse): string {
 }
 
 export function putOf(response: EngineResponse): PutResponse {
-  const put = response.kind === "put" ? response : "put" in response ? response.put : undefined;
-  demand(put, `a PUT answered ${response.kind}`);
+  if (response.kind === "put") return response;
+  const put = "put" in response ? response.put : undefined;
+  demand(put, `a PUT responded with ${response.kind}`);
   return put;
 }
 
@@ -62,6 +63,8 @@ export function sameResult(mine: ModelResult, engine: Result): boolean {
 /** The key under which the response to `command` is remembered; undefined without a Request-Id. */
 export function memoryKey(command: Command): string | undefined {
   if (!("requestId" in command) || command.requestId === undefined) return undefined;
-  const target = "id" in command ? command.id : "chan" in command ? command.chan : "";
+  let target = "";
+  if ("id" in command) target = command.id;
+  else if ("chan" in command) target = command.chan;
   return keys.request(command.kind === "select" ? command.route : command.kind, target, command.requestId);
 }

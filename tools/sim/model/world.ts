@@ -39,7 +39,7 @@ export class World {
   rests: Passing[] = [];
   deadlines: ModelDeadline[] = [];
   demands: ModelDemand[] = [];
-  /** Remembered answers; `undefined` while the first request still waits. */
+  /** Remembered responses; `undefined` while the first request still waits. */
   readonly memory = new Map<string, string | undefined>();
   /** States whose version this entry raises. */
   touched = new Set<ModelState>();
@@ -48,7 +48,7 @@ export class World {
   /** Requests that waited for a state that this entry has replaced, or changed by force. */
   dismissed: ModelDemand[] = [];
   /** Plain requests that were waiting and got a result in this entry. */
-  answered: { readonly state: ModelState; readonly result: ModelResult }[] = [];
+  completed: { readonly state: ModelState; readonly result: ModelResult }[] = [];
   #oracle: Oracle = () => undefined;
 
   /** The cluster version. */
@@ -64,7 +64,7 @@ export class World {
     this.dismissed = [];
     this.starts = this.starts.filter(({ untilMs }) => untilMs > this.nowMs);
     this.rests = this.rests.filter(({ untilMs }) => untilMs > this.nowMs);
-    this.answered = [];
+    this.completed = [];
     this.#oracle = oracle;
     this.dropOwned();
   }
@@ -262,7 +262,7 @@ export class World {
     this.touched.add(state);
     if (!state.anonymous) return;
     this.states.delete(state.id);
-    this.answered.push({ state, result: select.result });
+    this.completed.push({ state, result: select.result });
   }
 
   /** Removes the select from all queues and deadlines. */
