@@ -13,7 +13,7 @@ import type { Raft } from "../../raft/raft.js";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
 import type { Protection } from "../config.js";
 import { systemEnvironment, type Environment } from "../environment.js";
-import { conversionOf } from "../requests/conversion.js";
+import { conversionOf } from "../requests/earlier/conversion.js";
 import type { Timers } from "../requests/timers.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";

@@ -2,13 +2,13 @@
  * Finds the holders of a gate, with which workers of 0.2.0 and 0.3.0 enforce a limit. For the wait-for graph, a run at
  * a gate waits for these runs: gates and permits are only the means.
  */
-import { gateChannel, readGateId } from "../../protocol/frozen/limits.js";
-import { isGate } from "../../protocol/limits.js";
-import { namespaceOf, resultOwner, splitId } from "../../protocol/frozen/names.js";
-import { dataOf } from "../../select/states/data.js";
-import { nameOf } from "../../select/states/history.js";
-import type { State } from "../../select/types.js";
-import type { Holders, Reader } from "./reader.js";
+import { gateChannel, readGateId } from "../../../protocol/frozen/limits.js";
+import { isGate } from "../../../protocol/limits.js";
+import { namespaceOf, resultOwner, splitId } from "../../../protocol/frozen/names.js";
+import { dataOf } from "../../../select/states/data.js";
+import { nameOf } from "../../../select/states/history.js";
+import type { State } from "../../../select/types.js";
+import type { Holders, Reader } from "../reader.js";
 
 /** Holders of one gate that are named and followed. */
 const holdersMax = 10;

@@ -4,15 +4,15 @@
  * The search stores no progress, because a new leader finds what is left. No gate or permit is created meanwhile, so
  * one pass finds all.
  */
-import { limitType, readQueueChannel } from "../../protocol/frozen/limits.js";
-import { namespaceOf } from "../../protocol/frozen/names.js";
-import type { CommandOf } from "../../select/command.js";
-import { roleOf } from "../../select/earlier/gates/stored.js";
-import { gateAt } from "../../select/earlier/gates/translation.js";
-import { keys } from "../../select/keys.js";
-import type { Chan } from "../../select/types.js";
-import type { Store } from "../storage.js";
-import { successor } from "./scan.js";
+import { limitType, readQueueChannel } from "../../../protocol/frozen/limits.js";
+import { namespaceOf } from "../../../protocol/frozen/names.js";
+import type { CommandOf } from "../../../select/command.js";
+import { roleOf } from "../../../select/earlier/gates/stored.js";
+import { gateAt } from "../../../select/earlier/gates/translation.js";
+import { keys } from "../../../select/keys.js";
+import type { Chan } from "../../../select/types.js";
+import type { Store } from "../../storage.js";
+import { successor } from "../scan.js";
 
 type Records = Pick<Store, "get" | "range">;
 
