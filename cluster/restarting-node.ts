@@ -34,10 +34,10 @@ export class RestartingNode implements Node {
   readonly id: string;
   readonly #options: RestartingNodeOptions;
   #replica: Replica | undefined;
-  /** Of the last replica. */
+  /** The applied index of the last replica. */
   #appliedIndex = 0;
   #clusterVersion: number = firstVersion;
-  /** It comes with the records of a restore or of a snapshot, so each replica reads it once. */
+  /** The record of a restore arrives with the records of a restore or of a snapshot, so each replica reads it once. */
   #restore: Restore | undefined;
   #opening: Promise<void> = Promise.resolve();
   #closing = false;
@@ -54,7 +54,7 @@ export class RestartingNode implements Node {
     this.#options = options;
   }
 
-  /** Absent while one takes the place of another. */
+  /** The current replica. It is undefined while one replica replaces another. */
   get replica(): Replica | undefined {
     return this.#replica;
   }
@@ -141,12 +141,12 @@ export class RestartingNode implements Node {
     return this.#present().members.status();
   }
 
-  /** Unlike {@link cluster}, it measures nothing. Undefined if there is no such member. */
+  /** The URL of a member, or undefined if there is no such member. Unlike {@link cluster}, this measures nothing. */
   memberUrl(id: string): string | undefined {
     return this.#present().members.all.find((member) => member.id === id)?.api;
   }
 
-  /** See members/cluster-mark.ts. Empty while this node has no records. */
+  /** The mark of the cluster (members/cluster-mark.ts). It is empty while this node has no records. */
   get mark(): string {
     return this.#replica ? seedOf(this.#replica.store) : "";
   }
@@ -175,7 +175,7 @@ export class RestartingNode implements Node {
     this.#replica?.requests.workerHeartbeats.onHangUp(workerHeartbeat);
   }
 
-  /** It knows a leader, has applied what is committed, and the cluster has its settings. */
+  /** Whether the node knows a leader and has applied what is committed, and the cluster has its settings. */
   ready(): boolean {
     if (this.#closing || this.#replica === undefined || this.#replica.needsSnapshot) return false;
     const { store, members } = this.#replica;
@@ -191,7 +191,7 @@ export class RestartingNode implements Node {
     return this.#options.scrape();
   }
 
-  /** Before the end: lets another member lead, if there is one. Bounded. */
+  /** Lets another member lead, if there is one, before this node stops. The wait for that is bounded. */
   async handOver(): Promise<void> {
     await this.#replica?.members.changes.handOver();
   }

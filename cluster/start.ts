@@ -35,7 +35,10 @@ export class StartError extends Error {
   override readonly name = "StartError";
 }
 
-/** As `api/` sees it: it lasts while one replica takes the place of another. @throws Error as {@link openNode} */
+/**
+ * Opens the node as `api/` sees it, which lasts while one replica replaces another.
+ * @throws Error as {@link openNode}
+ */
 export function serveNode(config: NodeConfig, hooks: NodeHooks, openLinks?: OpenLinks): Promise<RestartingNode> {
   return RestartingNode.open({
     id: config.id,
@@ -75,7 +78,7 @@ async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: Open
   });
   let store: LevelStore | undefined;
   try {
-    // Without its epochs the node could take what an earlier run began for its own.
+    // Without its epochs, the node could mistake the requests of an earlier start for its own.
     invariant(known !== undefined || log.lastIndex() === 0, `${dataDir} has a log, but its identity.json is missing`);
     let identity = openIdentity(dataDir, clusterId, id, config.join ? [] : config.members);
     const instances = new Instances(dataDir);

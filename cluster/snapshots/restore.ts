@@ -5,8 +5,9 @@
  * All nodes of the new cluster are created from the same archive, cluster id and members, so they begin with the same
  * state: the records, a log that continues behind them, and one step from the old cluster to the new one. This step
  * removes the waiting requests of old clients, forgets the old members, ends the leases of runs, and notes the restore.
- * It changes the seed of lock tokens, so that no future lock of the old cluster is valid in the new one. The new seed also depends on the archive, so nodes that were
- * restored from different ones refuse each other (members/cluster-mark.ts).
+ * It changes the seed of lock tokens, so that no future lock of the old cluster is valid in the new one. The new seed
+ * also depends on the archive, so nodes that were restored from different archives refuse each other
+ * (members/cluster-mark.ts).
  */
 import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";

@@ -41,7 +41,7 @@ export interface SnapshotsOptions {
   /** The founding members of the cluster. */
   readonly first: Configuration;
   readonly logger: Pick<Logger, "info" | "warn">;
-  /** Undefined: not known. */
+  /** Returns undefined if the free space is not known. */
   readonly diskFreeBytes: () => number | undefined;
 }
 

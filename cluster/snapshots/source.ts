@@ -56,7 +56,7 @@ interface Transfer {
   notice: SnapshotNotice | undefined;
   /** The current stream. A new pull ends the one before. */
   stream: symbol | undefined;
-  /** How long the member pulled, once it has everything. It then checks it before it reports. */
+  /** How long the member took to pull the whole snapshot. It checks the snapshot before it reports. */
   tookMs: number;
   activeMs: number;
   offeredMs: number;
@@ -114,7 +114,7 @@ export class SnapshotSource {
   #continues(to: NodeId, wanted: boolean): boolean {
     const transfer = this.#transfers.get(to);
     if (transfer === undefined || wanted || !transfer.wanted) return transfer !== undefined;
-    // The member has all of this one, and needs more.
+    // The member has received the whole snapshot, and needs a newer one.
     if (transfer.done) this.#drop(transfer);
     transfer.wanted = false;
     return !transfer.done;

@@ -32,7 +32,7 @@ const urgentSliceMs = 4;
  */
 const sliceMs = 1;
 const restMs = 3;
-/** It reads the clock after so many records, and after each one of more than so many bytes. */
+/** A flush reads the clock after this many records, and after each large record. */
 const clockEvery = 8;
 const longBytes = 32 * 1024;
 /** Large records are written to their file when so many bytes are pending. */

@@ -23,16 +23,18 @@ const attemptsMax = 100;
 const stepsMax = 100;
 /** Writes wait while so many bytes of tables are copied, but not for more. */
 const heldBytesMax = 16 * 1024 * 1024;
-/** The part of the time that copying may take while writes go on. */
+/** The share of the time that copying may take while writes continue. */
 const copyShare = 0.5;
-/** `link` on a file system without hard links, between two file systems, and for a file with too many of them. */
+/**
+ * The errors of `link` without support for hard links, between two file systems, and for a file with too many links.
+ */
 const noLink = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EXDEV", "EMLINK"]);
 
 export interface CloneOptions {
   readonly from: string;
   /** A new directory. */
   readonly to: string;
-  /** That of `from`. A step takes longer if much was added to it since its last update. */
+  /** The manifest of `from`. A step takes longer if much was added to it since its last update. */
   readonly manifest: Manifest;
   /** Runs a step while nothing is written to LevelDB. The clone shows LevelDB as it is in the last step. */
   readonly exclusive: <T>(step: () => Promise<T>) => Promise<T>;

@@ -208,7 +208,7 @@ export class LevelRecords {
           unpin = this.values.pin();
           return step();
         });
-      // It can be long, and writes wait only for what is added to it after this.
+      // The manifest can be long, so it is read first. Writes then wait only for what is added to it after this.
       await this.#manifest.update();
       const { signal } = this.#closing;
       await cloneLevel({ from: this.dir, to: dir, manifest: this.#manifest, exclusive, signal });

@@ -78,7 +78,7 @@ export class Db {
     return this.#run(() => this.#level.get(key), readErrorOf);
   }
 
-  /** Shows LevelDB as it is now. Close it. */
+  /** Opens an iterator over LevelDB as it is now. The caller must close it. */
   iterator(options: IteratorOptions): DbIterator {
     const iterator = this.#level.iterator(options);
     return {

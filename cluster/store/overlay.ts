@@ -7,14 +7,14 @@ import type { ValuePosition } from "./value-reader.js";
 import { compareKeys, keys } from "../../select/keys.js";
 import type { Changes } from "../../select/view.js";
 
-/** In place of the checksum of a record that does not exist. */
+/** Stands for the checksum of a record that does not exist. */
 export const absent = -1;
 
 /** The record of a key on disk. */
 export interface Stored {
   /** Checksum of the record, or {@link absent}. */
   readonly sum: number;
-  /** Its place in the value files; undefined if it is in LevelDB. */
+  /** The position of the record in the value files. It is undefined if the record is in LevelDB. */
   readonly place: ValuePosition | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface Slot {
   place: ValuePosition | undefined;
 }
 
-/** For all keys that are known to have no record. */
+/** The slot that all keys share which are known to have no record. */
 const missing: Slot = Object.freeze({ value: undefined, ...nothingStored, bytes: 128, base: nothingStored });
 
 /** The slot of a record that was read from the disk. */
@@ -175,7 +175,7 @@ type Compare = typeof compareKeys;
 /** Only where two keys differ in such units, {@link compareKeys} and `<` do not agree. */
 const highUnits = /[\ud800-\uffff]/;
 
-/** Several times faster than {@link compareKeys}. */
+/** Compares by UTF-16 code units, which is several times faster than {@link compareKeys}. */
 function compareUnits(a: string, b: string): number {
   if (a < b) return -1;
   return a > b ? 1 : 0;
@@ -204,7 +204,7 @@ function lowerBound(sorted: readonly string[], wanted: string, compare: Compare,
   return low;
 }
 
-/** After so many members of a value, the size of the others is estimated from them. */
+/** After this many fields of a value, the size of the others is estimated from them. */
 const sampleMax = 64;
 /** A slot, its entry in the map, and the head of its key, as V8 stores them without pointer compression. */
 const slotBytes = 176;

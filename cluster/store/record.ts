@@ -172,11 +172,11 @@ function scramble(n: number): number {
 
 // ----------------------------------------------------------------------------------------------- the applied mark
 
-/** Not in any range of the engine's keys (select/keys.ts). */
+/** This key is outside of all ranges of the engine's keys (select/keys.ts). */
 export const appliedKey = "\0applied";
 /** The format of cluster version 1; each later version has the next one, so that older programs refuse its records. */
 const firstFormat = 2;
-/** Without value files. Its large records stay in LevelDB until they change. */
+/** The format without value files. Its large records stay in LevelDB until they change. */
 const formatBefore = 1;
 
 /** The state of the store after a batch, written in the same batch. */

@@ -45,7 +45,7 @@ export function endRun(dir: string): void {
   rmSync(join(dir, markName), { force: true });
 }
 
-/** It need not be durable, because it is about the end of a process and not of the machine. */
+/** The mark need not be durable, because it detects the end of a process and not that of the machine. */
 function setRuns(dir: string, runs: number): void {
   writeFileSync(join(dir, markName), String(runs), { mode: 0o600 });
 }

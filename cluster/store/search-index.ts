@@ -49,7 +49,7 @@ const stateRoot = keys.state("");
 const carrierRoot = keys.state(carrierPrefix);
 const empty = Buffer.alloc(0);
 
-/** Part of every batch. */
+/** Every batch includes this mark. */
 interface Mark {
   readonly format: number;
   /** The rows have all changes up to the log index `low`, and none after `high`. */
@@ -71,7 +71,7 @@ interface Source {
   readonly fail: (error: unknown) => Error;
 }
 
-/** @param flushedIndex that of the records in `storeDir` */
+/** @param flushedIndex the flushed index of the records in `storeDir` */
 export async function openIndex(storeDir: string, flushedIndex: number): Promise<IndexFiles> {
   const dir = join(storeDir, folder);
   let db: Db | undefined;
@@ -100,7 +100,7 @@ export class SearchIndex implements Search {
     get: (key) => this.#db.getSync(key)?.toString(),
     keys: (range) => this.#db.keys(range).all(),
   };
-  /** By the key of the state. */
+  /** The changes, by the key of their state. */
   readonly #changed = new Map<string, StateChange>();
   /** Channels that have become full, or are no longer full, by their key. */
   readonly #filled = new Map<string, boolean>();

@@ -80,7 +80,7 @@ function* framesOf(chunk: Buffer, file: number, offset: number): Generator<Found
 
 // ------------------------------------------------------------------------------------------------------- reader
 
-/** It stays open until all reads have ended, even if the file was removed. */
+/** A file stays open until all reads have ended, even if it was removed. */
 interface OpenFile {
   readonly fd: number;
   reads: number;

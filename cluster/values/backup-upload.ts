@@ -22,7 +22,7 @@ import { copyValue, hasAnyValues, storesSource } from "./sources.js";
 
 export interface BackupUploadParts {
   readonly folder: BackupFolder;
-  /** Those of the large values. */
+  /** The stores that hold the large values. */
   readonly stores: readonly ObjectStore[];
   readonly owner: Owner;
   readonly store: Pick<Store, "readView">;
@@ -45,7 +45,7 @@ export class BackupUpload implements ValuesUpload {
   /** The objects of copies with an earlier key, or none. They go when their values have a new copy. */
   readonly #replaced = new Map<number, string[]>();
   #isSearchDue = true;
-  /** The log has gone on without its values, and does not wait again until they are copied. */
+  /** The upload of the log has continued without its values, and does not wait again until they are copied. */
   #isOvertaken = false;
   /** An earlier leader may have left values behind, so a restore is not known to be whole before the first search. */
   #gap: ValuesGap | undefined = { index: 0, sinceMs: undefined };
@@ -165,7 +165,7 @@ export class BackupUpload implements ValuesUpload {
       this.#settled.add(id);
       this.#pending.delete(id);
     } catch (error) {
-      // It goes to the end, so that one value cannot keep all others out of the backup.
+      // The value moves to the end of the queue, so that it cannot keep all others out of the backup.
       this.#pending.delete(id);
       this.#pending.set(id, key);
       throw error;

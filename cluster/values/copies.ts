@@ -16,9 +16,9 @@ import type { Source } from "./sources.js";
 export interface ListedCopy {
   readonly name: string;
   readonly key: Key;
-  /** It is the object that completes the copy. */
+  /** Whether this is the object that completes the copy. */
   readonly isHead: boolean;
-  /** It has the key with which the folder encrypts new objects. */
+  /** Whether the object has the key with which the folder encrypts new objects. */
   readonly isCurrent: boolean;
 }
 

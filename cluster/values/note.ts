@@ -10,9 +10,9 @@ import { gunzip, gzip } from "node:zlib";
 import type { Index } from "../../raft/types.js";
 
 export interface Note {
-  /** Of the records that the last sweep has read. */
+  /** The index of the records that the last sweep has read. */
   readonly index: Index;
-  /** Unix ms. */
+  /** The time of the last sweep, in Unix milliseconds. */
   readonly sweptMs: number;
   /** The time of the first sweep that found the value unnamed, by its ID. */
   readonly unnamed: ReadonlyMap<number, number>;

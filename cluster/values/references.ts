@@ -12,9 +12,9 @@ import { decodeRecord } from "../store/record.js";
 
 export interface Need {
   readonly key: Key;
-  /** Only encoded data names it. A codec lists all keys in its text, so this may be no reference. */
+  /** Only encoded data names the value. A codec lists all keys in its output, so this may be no reference. */
   readonly isEncoded: boolean;
-  /** The IDs of some of the states and channels that have it. */
+  /** The IDs of some of the states and channels that refer to the value. */
   readonly holders: readonly string[];
 }
 

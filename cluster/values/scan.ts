@@ -17,7 +17,7 @@ import { decodeRecord } from "../store/record.js";
 
 /** The part of the time in which the scan reads records. */
 const readShare = 0.5;
-/** It rests after so much work. */
+/** A scan pauses after it has worked for this long. */
 const busyMsMax = 10;
 
 /** A key can come several times. @throws Error if the view is damaged, or `signal` aborts */

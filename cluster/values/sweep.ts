@@ -19,7 +19,7 @@ export interface SweepOptions {
   readonly hasAny: () => Promise<boolean>;
   /** Reads all records, as they are after the call or later. */
   readonly scan: () => Promise<Scanned>;
-  /** Asked after the scan. */
+  /** The sweep calls this after the scan. */
   readonly rule: () => Rule;
   /** @returns the size of a value of another cluster; undefined if no store has it */
   readonly takeOver: (key: Key) => Promise<number | undefined>;
@@ -64,7 +64,7 @@ interface Judging {
   readonly onNeeded?: (id: number) => void;
 }
 
-/** As the time since which a value is unnamed, it keeps the value for good. */
+/** A value that is unreferenced since this time is never removed. */
 const neverMs = Number.MAX_SAFE_INTEGER;
 
 /** @throws StoreError */

@@ -31,7 +31,7 @@ export interface SweeperParts {
   readonly isOnDuty: () => boolean;
   /** Resolves when this node has applied all that was committed before the call. */
   readonly fresh: () => Promise<void>;
-  /** Of all members that have a continuous backup. */
+  /** The statuses of all members that have a continuous backup. */
   readonly backups: () => readonly BackupStatus[];
   /** Undefined if this node has no continuous backup. */
   readonly backup: BackupTarget | undefined;
@@ -104,7 +104,10 @@ export class Sweeper {
     if (target.stores[0] !== target.local) this.#presence.tick();
   }
 
-  /** Sweeps behind those that were asked for earlier. @throws SlctError `no_store`, `overloaded`, `no_leader` */
+  /**
+   * Sweeps after the sweeps that were requested earlier.
+   * @throws SlctError `no_store`, `overloaded`, `no_leader`
+   */
   async sweep(isDryRun: boolean): Promise<SweepOut> {
     if (this.#queued >= sweepsMax)
       throw new SlctError("overloaded", `${sweepsMax} sweeps run or wait on this node. Its log says when one ends.`);

@@ -19,7 +19,7 @@ export interface ValuesTarget {
 }
 
 export interface ValueStoreParts extends Pick<ValuesTarget, "stores"> {
-  /** Its mark is empty until this node has its first records. */
+  /** The mark of the owner is empty until this node has its first records. */
   readonly owner: () => Owner;
   readonly nowMs: () => number;
 }

@@ -72,7 +72,7 @@ test.each<[string, object, string]>([
   ["PATCH", { Force: true, Lock: "x" }, "takes no Lock"],
   ["PATCH", { Force: true, Cancel: ["x"] }, "takes no Cancel"],
   ["PATCH", { Force: true, Nest: "old", Data: [] }, "needs an object"],
-  ["PATCH", { Force: true, Nest: "old", Data: { old: 1 } }, "has the member"],
+  ["PATCH", { Force: true, Nest: "old", Data: { old: 1 } }, "has the field"],
   ["PATCH", { Force: true, If: { Status: "done" } }, "Possible are Life, Is"],
   ["PUT", { Lock: "x", Send: { Chan: "c" } }, "without a Lock"],
   ["PUT", { Inherit: "a/" }, "needs"],
